@@ -1,7 +1,6 @@
 // A receiver of remote writes that is away for ten minutes and then answers badly, while the sender is killed once: LONG=1, some twenty minutes.
 // What the simulation shows in virtual time (test/sim/remote-write.test.ts) is measured here: memory, scrapes and queries of a real server.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import type { SampleBatch } from '../../src/model/appender.ts'
 import { printSeries } from '../../src/model/labels.ts'
 import { Exporter } from '../support/exporter.ts'
-import { until } from '../support/processes.ts'
+import { freePort, until } from '../support/processes.ts'
 import { RecordingAppender } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 import { openReceiver } from '../support/write-receiver.ts'
@@ -62,8 +61,8 @@ it.skipIf(process.env['LONG'] !== '1')('the receiver is away, slow and broken (L
     http.closeAllConnections()
     http.close()
   }
-  await listen(0)
-  const { port } = http.address() as AddressInfo
+  const port = await freePort()
+  await listen(port)
   const body = Array.from({ length: series }, (_, i) => `app_${i % 10}{item="${i}",path="/api/v1/resource/${i % 97}"} `)
   const exporter = await Exporter.text(() => `${body.map((line, i) => `${line}${i * Date.now()}`).join('\n')}\n`)
   const list = Array.from({ length: targets }, (_, i) => `{targets: ['${exporter.address}'], labels: {instance: 'node-${i}'}}`)

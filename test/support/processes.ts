@@ -1,10 +1,10 @@
 // Child processes for tests: their output is kept, and each is ended by its own process id, at the latest when the test process ends.
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { freePortBetween } from '../../src/cli/free-port.ts'
 
 const running = new Set<ChildProcess>()
 process.on('exit', () => {
@@ -76,13 +76,16 @@ export async function until<T>(what: string, check: () => Promise<T> | T, timeou
   }
 }
 
-/** A port nobody listens on at the moment. */
-export async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as { port: number }
-  await new Promise((resolve) => server.close(resolve))
-  return port
+/** Each worker of Vitest has its own ports, below those of `promhive chaos`, and above 10080, to which `fetch` does not connect. */
+const portsOfWorker = 300
+const lowestPort = 10_100 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % 6) * portsOfWorker
+
+/**
+ * A port for a program that is yet to start. The system's own choice for port 0 would not do: until the program listens, any client or any other test may
+ * get the same port.
+ */
+export function freePort(): Promise<number> {
+  return freePortBetween(lowestPort, lowestPort + portsOfWorker)
 }
 
 export function temporaryDirectory(): { path: string; remove(): void } {

@@ -3,11 +3,12 @@
 // machine is.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer as createHttpServer } from 'node:http'
-import { createServer, type AddressInfo } from 'node:net'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { freePort } from '../free-port.ts'
 
 /** @param target the directory dist/ next to src/. */
 export async function compile(target: string): Promise<void> {
@@ -46,7 +47,7 @@ export async function compile(target: string): Promise<void> {
     /** Sends an alert, which notifies only this process. */
     const page = async (): Promise<void> => {
       let isTold = false
-      const receiver = createHttpServer((_, response) => {
+      const receiver = createServer((_, response) => {
         isTold = true
         response.end()
       }).listen(0, '127.0.0.1')
@@ -83,15 +84,4 @@ const exitOf = (child: ChildProcess): Promise<void> => new Promise((resolve) => 
 /** Repeats a check until it succeeds or the program ends. After a minute, the build continues without it; starts are then slower, but work. */
 async function until(child: ChildProcess, isSo: () => Promise<boolean>): Promise<void> {
   for (let tries = 0; tries < 1_200 && child.exitCode === null && !(await isSo().catch(() => false)); tries++) await sleep(50)
-}
-
-function freePort(): Promise<number> {
-  const server = createServer()
-  return new Promise((resolve, reject) => {
-    server.once('error', reject)
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo
-      server.close(() => resolve(port))
-    })
-  })
 }

@@ -1,0 +1,31 @@
+// Finds ports for programs that are yet to start, or that keep their ports when they are restarted. The ports are below the range from which the system takes
+// ports for clients, so no client gets them meanwhile.
+import { createServer } from 'node:net'
+
+/** The ports that were handed out, the oldest first. */
+const given = new Set<number>()
+
+export function freePort(): Promise<number> {
+  return freePortBetween(12_000, 32_000)
+}
+
+/** A port from `start` to before `end` on which nothing listens. It is handed out again only after half of the range has been. */
+export async function freePortBetween(start: number, end: number): Promise<number> {
+  for (;;) {
+    const port = start + Math.floor(Math.random() * (end - start))
+    if (given.has(port) || !(await isFree(port))) continue
+    // another caller may have taken it during the wait
+    if (given.has(port)) continue
+    given.add(port)
+    if (given.size > (end - start) / 2) given.delete(given.values().next().value!)
+    return port
+  }
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer()
+    server.once('error', () => resolve(false))
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
+  })
+}
