@@ -1,7 +1,10 @@
 // The first living node of a shard reports to the writer of each record that it was applied, and which samples were rejected. Only then is an append complete.
 // A node that returns and is the first again may have a large backlog, so the node that replaced it continues to report to writers for a while.
+// A new first node waits until the previous one has given up its place, or has been silent for seconds: if that one has just lost contact, it still answers
+// queries, without the newest records and without a warning.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
+import { silentMs } from '../membership/liveness.ts'
 import { tellerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shard.ts'
 
@@ -14,6 +17,9 @@ type News = { offsets: number[]; refusals: [at: number, refused: Uint32Array][] 
 const tellOnMs = 8_000
 
 const unsureMs = 1_100
+const claimedLookMs = 20
+/** How long a record waits for the previous first node at most. A node that still claims the shard then has contact, and receives the records too. */
+const claimedMsMax = silentMs + 1_000
 
 const subjectOf = (node: number): string => `hive.applied.${node}`
 
@@ -52,10 +58,18 @@ export class AppliedNews {
 
   /** A copy on this node has applied a record. */
   applied(...record: Applied): void {
-    if (!this.#membership.isCutOff) return this.#appliedNow(...record)
+    if (!this.#membership.isCutOff) return this.#whenUnclaimed(record, 0)
     // While this node does not hear the others, it cannot know whether it is the first: after a reconnection, it hears them within a second
     if (this.#unsure.push(record) === 1)
-      this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#appliedNow(...one)))
+      this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one, 0)))
+  }
+
+  #whenUnclaimed(record: Applied, waitedMs: number): void {
+    const membership = this.#membership
+    const [shard] = record
+    if (waitedMs < claimedMsMax && tellerOf(membership, shard) === membership.number && membership.isClaimed(shard))
+      this.#clock.after(claimedLookMs, () => this.#whenUnclaimed(record, waitedMs + claimedLookMs))
+    else this.#appliedNow(...record)
   }
 
   #appliedNow(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {

@@ -19,6 +19,8 @@ export type Beat = Readonly<{
   configuration: string
   /** Scrape jobs whose targets this node does not know, or not all of them, because service discovery does not answer it. */
   unseen?: readonly string[]
+  /** Shards of which this node takes itself for the first one. Older versions do not say. */
+  firsts?: readonly number[]
   wallMs: number
 }>
 type Heard = { readonly beat: Beat; readonly atMs: number; skewsMs: readonly number[] }
@@ -75,6 +77,12 @@ export class Liveness {
 
   unseenBy(node: number): readonly string[] {
     return this.#heard.get(node)?.beat.unseen ?? []
+  }
+
+  /** The shards of which a node last took itself for the first one; undefined if it has not been heard since this node listens. */
+  firstsOf(node: number): readonly number[] | undefined {
+    const heard = this.#heard.get(node)
+    return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.beat.firsts ?? [])
   }
 
   /** How far a node's wall clock is from this one's, by the quickest of its latest beats; 0 while there are few. */

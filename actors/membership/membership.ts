@@ -50,6 +50,8 @@ export interface Membership {
   isAlive(node: number): boolean
   /** For how many ms a node has been silent. */
   silenceMs(node: number): number
+  /** Whether another living node may still take itself for the first one of a shard, and answer queries without a look at the end of the log. */
+  isClaimed(shard: number): boolean
   /** Calls the handler after the table has changed, or a node has stopped or resumed sending beats. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
   /** Called when this node's copy of a shard has caught up with the log, and can answer queries. Resolves when the table contains this, or no longer contains this node. */

@@ -1,22 +1,19 @@
 // A node's membership in the hive: it founds or joins one, sends a beat every second, and receives those of the others. The living node with the lowest number
 // also plans: it assigns shards and work when nodes join, leave or fail. Two planners are harmless, because only one of them can replace a version of the table.
-//
-//   ‹data›/promhive/member.json   {hive, called, number}: the node's permanent identity
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { count, object, text } from '../../src/base/shape.ts'
 import { untilMark, type Clock, type Timer } from '../../src/ports/clock.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../../src/ports/disk.ts'
+import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import { planPartial, withPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, workShares, workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, tableFormat, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
-import type { Membership } from './membership.ts'
+import { firstOf, type Membership } from './membership.ts'
 import { TableCopy } from './table-copy.ts'
 import { OwnWork } from './work-share.ts'
 
@@ -57,9 +54,6 @@ const changeDeadlineMs = 30_000
 const skewMaxMs = 1_000
 const nodesMax = 64
 
-const identityShape = object({ hive: text, called: text, number: count })
-export type Identity = ReturnType<typeof identityShape>
-
 export class NodeMembership implements Membership {
   readonly number: number
   readonly work: OwnWork
@@ -74,6 +68,8 @@ export class NodeMembership implements Membership {
   #unseen: () => readonly string[] = () => []
   /** The result of `#there` when the work was last shared out. */
   #alive = ''
+  /** The shards of which this node is the first one. */
+  #firsts: readonly number[] = []
   #configuration = ''
   #timer: Timer | null = null
   readonly #reachedBy: () => ReachedBy
@@ -195,6 +191,13 @@ export class NodeMembership implements Membership {
 
   silenceMs(node: number): number {
     return this.#liveness.silenceMs(node)
+  }
+
+  isClaimed(shard: number): boolean {
+    if (this.isCutOff) return false
+    const { nodes, rows } = this.table
+    const claims = (node: number): boolean => this.#liveness.firstsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
+    return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
   }
 
   onChange(handler: () => void): () => void {
@@ -329,6 +332,7 @@ export class NodeMembership implements Membership {
       number: this.number,
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
+      firsts: this.#firsts,
       wallMs: this.#parts.clock.nowMs(),
     }
     this.#parts.bus.publish(beatSubject, { body: beat })
@@ -374,6 +378,7 @@ export class NodeMembership implements Membership {
     const { table } = this
     this.#alive = this.#there()
     this.#tellSilent()
+    this.#tellFirsts()
     const shared = this.#shared
     const isOff = shared !== this.#configuration
     const sharing = table.nodes.filter(
@@ -395,6 +400,13 @@ export class NodeMembership implements Membership {
     )
     this.#tellUnseen(sharing.map(({ number }) => number))
     for (const handler of this.#handlers) handler()
+  }
+
+  /** A shard's new first node acknowledges nothing until this one has given up the place, so it is told before the next beat is due. */
+  #tellFirsts(): void {
+    const before = this.#firsts
+    this.#firsts = [...this.table.rows.keys()].filter((shard) => firstOf(this, shard) === this.number)
+    if (!this.#stopped && before.some((shard) => !this.#firsts.includes(shard))) this.#tell()
   }
 
   #unseenOf(node: number): readonly string[] {
@@ -566,25 +578,4 @@ async function untilAvailable<T>(
       await clock.sleep(beatEveryMs)
     }
   }
-}
-
-/** The identity of the node that a data directory belongs to; null: it never was in a hive. @throws PromhiveError STORAGE_CORRUPT */
-export function readIdentity(disk: Disk, directory: string): Identity | null {
-  const path = `${directory}/member.json`
-  if (!disk.exists(path)) return null
-  try {
-    return identityShape(JSON.parse(utf8Text(disk.read(path))), '')
-  } catch (thrown) {
-    throw new PromhiveError(
-      'STORAGE_CORRUPT',
-      `cannot read ${path}, which contains the identity of this node: ${messageOf(thrown)}`,
-      { path },
-      thrown,
-    )
-  }
-}
-
-function writeIdentity(disk: Disk, directory: string, identity: Identity): void {
-  const path = `${directory}/member.json`
-  replaceFile(disk, path, utf8Bytes(JSON.stringify(identity) + '\n'))
 }

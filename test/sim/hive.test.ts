@@ -42,6 +42,13 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
       { kind: 'node is cut off from NATS', who: 'a', other: 'c', shard: 2, degree: 0.76, atMs: 25_619, forMs: 12_300 },
     ],
   },
+  'a node lost contact just as the one for which it stood in came back, and answered without what that one had acknowledged': {
+    seed: 18,
+    faults: [
+      { kind: 'node is cut off from NATS', who: 'a', atMs: 18_000, forMs: 22_466 },
+      { kind: 'node is cut off from NATS', who: 'b', atMs: 40_620, forMs: 12_000 },
+    ],
+  },
   'a copy that was made of a lost log replaced the whole ones': {
     seed: 7000475,
     faults: [

@@ -1,7 +1,7 @@
 // Prevents two processes from being the same member, for example with a copied data directory: the second one detects the first, and does not start.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Bus } from '../../../cluster/ports.ts'
-import type { Identity } from '../../../actors/membership/node-membership.ts'
+import type { Identity } from '../../../actors/membership/identity.ts'
 
 /** If no such process runs, NATS answers immediately. This time is only needed if a process is suspended, or its machine has just failed. */
 const answerMs = 1_000

@@ -18,6 +18,8 @@ export type Written = { readonly timeMs: number; readonly value: number; ackedMs
 export const clients = ['0', '1'] as const
 const writeEveryMs = 1_500
 const readEveryMs = 6_000
+const watchEveryMs = 500
+const watchForMs = 3_500
 /** Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`, and the nodes of a hive write their scrapes every two seconds. */
 const seenMs = intervalMs + 2_000
 /** If an end is reported later than this, it is judged as if it had been reported at this time. */
@@ -58,6 +60,15 @@ export class Workload {
   /** Clients stop writing. Requests that are running continue. */
   stop(): void {
     this.#isOver = true
+  }
+
+  /** Asks a node often in the first seconds of a fault, in which it has not yet noticed the fault. */
+  watch(name: string, fromMs: number): void {
+    for (let afterMs = watchEveryMs; afterMs <= watchForMs; afterMs += watchEveryMs)
+      this.#world.clock.after(fromMs + afterMs, () => {
+        const node = this.#world.node(name)
+        if (node !== null) void this.#ask(node)
+      })
   }
 
   isDown(host: string, atMs: number): boolean {

@@ -11,7 +11,7 @@ it('the first living node of a shard tells its writers', async () => {
   const nodes = [1, 2, 3].map((number) => {
     const bus = { publish: (subject) => told.push(`${number} tells ${subject}`), subscribe: () => () => {} }
     const table = { rows: [{ ready: [1, 2], learning: [3] }] }
-    return new AppliedNews(bus, { number, table, isAlive: (node) => !dead.has(node) }, clock)
+    return new AppliedNews(bus, { number, table, isAlive: (node) => !dead.has(node), isClaimed: () => false }, clock)
   })
   const applied = async (offset) => {
     for (const node of nodes) node.applied(0, offset, null, 3 * publisherEpochs + 1)
@@ -27,4 +27,20 @@ it('the first living node of a shard tells its writers', async () => {
   expect(await applied(3)).toEqual(['1 tells hive.applied.3', '2 tells hive.applied.3'])
   await clock.advance(5_000)
   expect(await applied(4)).toEqual(['1 tells hive.applied.3'])
+})
+
+it.each([
+  ['until the previous one has given up its place', 1_000, 1_000],
+  ['for some seconds at most', Infinity, 6_000],
+])('a new first node waits %s', async (_, claimedMs, waitMs) => {
+  const clock = simulatedClock(1.7e12)
+  const told = []
+  const bus = { publish: (subject) => told.push(subject), subscribe: () => () => {} }
+  const table = { rows: [{ ready: [1, 2], learning: [] }] }
+  const news = new AppliedNews(bus, { number: 1, table, isAlive: () => true, isClaimed: () => clock.monotonicMs() < claimedMs }, clock)
+  news.applied(0, 1, null, 3 * publisherEpochs + 1)
+  await clock.advance(waitMs - 50)
+  expect(told).toEqual([])
+  await clock.advance(100)
+  expect(told).toEqual(['hive.applied.3'])
 })

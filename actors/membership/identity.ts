@@ -1,0 +1,31 @@
+// A node's permanent identity, by which it returns to its hive as the same member.
+//
+//   ‹data›/promhive/member.json   {hive, called, number}
+import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
+import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { count, object, text } from '../../src/base/shape.ts'
+import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+
+const identityShape = object({ hive: text, called: text, number: count })
+export type Identity = ReturnType<typeof identityShape>
+
+/** The identity of the node that a data directory belongs to; null: it never was in a hive. @throws PromhiveError STORAGE_CORRUPT */
+export function readIdentity(disk: Disk, directory: string): Identity | null {
+  const path = `${directory}/member.json`
+  if (!disk.exists(path)) return null
+  try {
+    return identityShape(JSON.parse(utf8Text(disk.read(path))), '')
+  } catch (thrown) {
+    throw new PromhiveError(
+      'STORAGE_CORRUPT',
+      `cannot read ${path}, which contains the identity of this node: ${messageOf(thrown)}`,
+      { path },
+      thrown,
+    )
+  }
+}
+
+export function writeIdentity(disk: Disk, directory: string, identity: Identity): void {
+  const path = `${directory}/member.json`
+  replaceFile(disk, path, utf8Bytes(JSON.stringify(identity) + '\n'))
+}
