@@ -169,6 +169,18 @@ export class AlertingRule {
       this.active.set(labelsKey(labels), { ...alert, labels, state: 'firing', activeAtMs, firedAtMs: firedMs, isAssumed: true })
   }
 
+  /**
+   * Lets a pending alert fire that fired on another node at `firedMs`, at most `gapMsMax` before this node found it. As a pending one it would not be sent
+   * again, and neither would its end.
+   */
+  hasFired(key: string, firedMs: number, gapMsMax: number): void {
+    const alert = this.active.get(key)
+    if (alert?.state !== 'pending' || alert.activeAtMs - firedMs > gapMsMax) return
+    alert.state = 'firing'
+    alert.firedAtMs = firedMs
+    alert.activeAtMs = Math.min(alert.activeAtMs, firedMs - this.options.forMs)
+  }
+
   /** Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload makes `for` longer. */
   #age(alert: Alert, timeMs: number): void {
     const isDue = timeMs - alert.activeAtMs >= this.options.forMs

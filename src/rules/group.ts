@@ -87,6 +87,8 @@ type Rule = {
   metadata: Metadata | null
   /** Slot of the last evaluation that lacked samples. */
   lackedMs: number
+  /** Whether the alerts that another node left could not all be read, so that this is tried again. */
+  lacksAlerts: boolean
   written: WrittenSeriesSet
   health: RuleHealth
   lastError: string
@@ -124,6 +126,7 @@ function openRules(
       },
       metadata: null,
       lackedMs: -Infinity,
+      lacksAlerts: false,
       written: new WrittenSeriesSet(),
       health: 'unknown',
       lastError: '',
@@ -198,6 +201,7 @@ export class GroupState {
     if (samples !== null) {
       metrics.groupSamples.labels(this.key).set(samples)
       await this.#writeStale(slotMs)
+      for (const rule of this.#rules) if (rule.lacksAlerts) await this.#restoreEnded(rule, nowMs()).catch(() => {})
     }
     this.#evaluationMs = monotonicMs() - started
     this.#lastEvaluationMs = startMs
@@ -397,25 +401,25 @@ export class GroupState {
     const { flags, selectLast, nowMs, monotonicMs, metrics, isMoving } = this.#environment
     const started = monotonicMs()
     const startMs = nowMs()
-    const { intervalMs } = this
     for (const rule of this.#rules) {
       const { alerting } = rule
       if (alerting === null) continue
       try {
         await restoreRule(alerting, startMs, flags, selectLast, this.#abort.signal)
-        if (isMoving !== undefined)
-          await restoreEnded(
-            alerting,
-            { ...this.#alertEvaluation(rule, startMs), intervalMs, isPartial: startMs - rule.lackedMs <= 2 * intervalMs },
-            rule.query,
-            selectLast,
-          )
+        if (isMoving !== undefined) await this.#restoreEnded(rule, startMs)
       } catch (thrown) {
         this.#logger.error({ alertname: alerting.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")
       }
     }
     this.shouldRestore = false
     metrics.groupLastRestoreDuration.labels(this.key).set((monotonicMs() - started) / 1000)
+  }
+
+  async #restoreEnded(rule: Rule, timeMs: number): Promise<void> {
+    const { intervalMs } = this
+    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial: timeMs - rule.lackedMs <= 2 * intervalMs }
+    rule.lacksAlerts = true
+    rule.lacksAlerts = !(await restoreEnded(rule.alerting!, evaluation, rule.query, this.#environment.selectLast))
   }
 
   /** Starts no further rule. A rule that is running completes. */

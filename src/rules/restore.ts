@@ -88,25 +88,29 @@ const firingLabels: ReadonlySet<string> = new Set([...metadataLabels, 'alertstat
 /**
  * Restores alerts that another node evaluated until now, and that ended since or shortly before. The end of an alert is sent repeatedly, in case an
  * Alertmanager missed it, and this node continues to send it. The labels and annotations are evaluated again as of the alert's last slot. If samples
- * cannot be read (`isPartial`), the end of an alert is not certain, so it continues to fire here. Rejects as selection and queries do.
+ * cannot be read (`isPartial`), the end of an alert is not certain, so it continues to fire here. So does an alert that fired until this node found it.
+ * @returns false if series of alerts could not be read. Rejects as selection and queries do.
  */
 export async function restoreEnded(
   rule: AlertingRule,
   evaluation: AlertEvaluation & Readonly<{ intervalMs: number; isPartial: boolean }>,
   expr: string,
   select: SelectLastFunction,
-): Promise<void> {
+): Promise<boolean> {
   const { timeMs, queryOffsetMs, intervalMs, isPartial, query, signal } = evaluation
   const matchers = [...alertMatchers('ALERTS', rule), equals('alertstate', 'firing')]
-  const { labels, times, values } = await select(matchers, timeMs - resolvedRetentionMs, timeMs, signal)
+  const { labels, times, values, lacks } = await select(matchers, timeMs - resolvedRetentionMs, timeMs, signal)
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   /** For each slot, the alerts that were last active in it, by key, with the time when they ended. */
   const ended = new Map<number, Map<string, number>>()
   for (const [i, one] of labels.entries()) {
     const alertLabels = withoutLabels(one, firingLabels)
     const key = labelsKey(alertLabels)
-    if (rule.active.has(key)) continue
     const isMarked = isStaleAt(bits, i)
+    if (rule.active.has(key)) {
+      if (!isMarked) rule.hasFired(key, times[i]! + queryOffsetMs, 2 * intervalMs)
+      continue
+    }
     if (isPartial && !isMarked) {
       await rule.goOnFiring(alertLabels, times[i]! + queryOffsetMs, evaluation)
       continue
@@ -123,6 +127,7 @@ export async function restoreEnded(
       if ([...ofSlot.keys()].every((key) => rule.active.has(key))) break
     }
   }
+  return lacks === undefined
 }
 
 /**
