@@ -19,6 +19,8 @@ export type CopyAnswersParts = Readonly<{
   hiveLog: HiveLog
   log: SharedLog
   clock: Clock
+  /** Whether the last run of this node ended without saving what it had received. */
+  hasCrashed: boolean
 }>
 
 /** How long a query waits for earlier writes to be applied. */
@@ -90,10 +92,11 @@ export class CopyAnswers implements OwnCopies {
 
   /** Returns this node's knowledge, for a node that gets no answer from the servers. If this node gets none either, the end is the last record received or written here. */
   async look(shards: readonly number[], revision: number): Promise<PeerView> {
-    const { membership, workers, hiveLog, clock } = this.#parts
+    const { membership, workers, hiveLog, clock, hasCrashed } = this.#parts
     const { table, isCutOff } = membership
     const looks = shards.map(async (shard) => {
-      const applied = { end: Math.max(this.written(shard), workers.holds(shard) ? workers.receivedTo(shard) : 0), isSure: false }
+      const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
+      const applied = { end: Math.max(this.written(shard), received, hiveLog.foundEnd(shard) ?? 0), isSure: false }
       if (isCutOff) return applied
       const told = hiveLog.endOf(shard).then(
         // the end of a new, empty log says nothing about the lost one
@@ -112,6 +115,7 @@ export class CopyAnswers implements OwnCopies {
       applied: shards.map((shard) => hiveLog.appliedTo(shard)),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
+      isForgotten: shards.map((shard) => hasCrashed && hiveLog.foundEnd(shard) === undefined),
       heardMs: clock.nowMs() - this.quietMs,
       table: table.revision > revision ? encodeTable(table) : null,
     }

@@ -64,6 +64,8 @@ type View = Readonly<{
   sure: ReadonlySet<number>
   /** Shards whose logs the servers have lost: another copy may have more records, even that of a node that the table does not name any more. */
   lost: ReadonlySet<number>
+  /** Shards whose last records may be known to no node, because both the writer and the node that acknowledged them may have crashed since. */
+  forgotten: ReadonlySet<number>
   /** By node: wall time until which it had received all records. */
   heardMs: ReadonlyMap<number, number>
   /** Whether an unreachable node may continue to write. */
@@ -134,7 +136,9 @@ export class HiveHolders implements SeriesHolders {
           if (owed.length > 0) return void open.push(...shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
-            else if (view!.isPart && !view!.sure.has(shard)) gaps!.lacksSince(shard, view!.heardMs.get(node) ?? this.#clock.nowMs())
+            else if (view!.sure.has(shard)) continue
+            else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
+            else if (view!.isPart) gaps!.lacksSince(shard, view!.heardMs.get(node) ?? this.#clock.nowMs())
           }
           return void answers.push(...outcome.value)
         }
@@ -240,6 +244,7 @@ export class HiveHolders implements SeriesHolders {
     const lost = new Set<number>()
     const heardMs = new Map<number, number>()
     const reached = new Set<number>()
+    const forgetful = shards.map((): number[] => [])
     const ask = async (node: number): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
@@ -254,13 +259,14 @@ export class HiveHolders implements SeriesHolders {
       reached.add(node)
       // nodes with an older version do not know this request
       if (known === null || known === undefined) return
-      const { isCutOff, ends: heard, isSure = [], isLost = [], heardMs: lastMs, table: newer } = known as PeerView
+      const { isCutOff, ends: heard, isSure = [], isLost = [], isForgotten = [], heardMs: lastMs, table: newer } = known as PeerView
       if (isCutOff) cutOff.add(node)
       if (lastMs !== undefined) heardMs.set(node, lastMs)
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
         if (isSure[i] === true) sure.add(shard)
         if (isLost[i] === true) lost.add(shard)
+        if (isForgotten[i] === true) forgetful[i]!.push(node)
       })
       if (newer !== null) this.#membership.learn(decodeTable(newer))
     }
@@ -270,7 +276,11 @@ export class HiveHolders implements SeriesHolders {
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
     const isPart = table.nodes.some((one) => one.state !== 'left' && !reached.has(one.number) && this.#mayWrite(one.number))
-    return { ends, cutOff, sure, lost, heardMs, isPart }
+    const isForgotten = (shard: number, i: number): boolean => {
+      const { ready } = table.rows[shard]!
+      return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
+    }
+    return { ends, cutOff, sure, lost, forgotten: new Set(shards.filter(isForgotten)), heardMs, isPart }
   }
 
   /** Whether an unreachable node may have written since the servers last answered this one. A node that was silent before that has not. */

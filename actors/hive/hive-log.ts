@@ -38,6 +38,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #clock: Clock
   readonly #written: number[] = []
   readonly #applied: number[] = []
+  /** By shard: the end of its log when the servers first named it after this start. */
+  readonly #foundEnds: number[] = []
   readonly #needed = new Map<number, number>()
   /** By shard: the first record that remote write needs. It needs all records of a shard that is missing here. */
   readonly #kept = new Map<number, number>()
@@ -112,6 +114,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     try {
       const ends = await this.#log.refresh(shard)
       this.#answered(true)
+      this.#foundEnds[shard] ??= ends.end
       return ends
     } catch (thrown) {
       this.#answered(false)
@@ -306,6 +309,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** Offset of the last record this node has written to a shard; 0: none. */
   written(shard: number): number {
     return this.#written[shard] ?? 0
+  }
+
+  /** An offset after which this node wrote and acknowledged nothing before this start; undefined until the servers have answered. */
+  foundEnd(shard: number): number | undefined {
+    return this.#foundEnds[shard]
   }
 
   /** The first record of a shard that this node still needs; undefined: not known yet. */

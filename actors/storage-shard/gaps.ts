@@ -20,6 +20,7 @@ export class Gaps {
   /** By shard: samples from this time on may be missing. */
   readonly #from = new Map<number, number>()
   readonly #logLost = new Set<number>()
+  readonly #forgotten = new Set<number>()
 
   constructor({ startMs, endMs, needsWholeRange = false }: GapsOptions) {
     this.startMs = startMs
@@ -45,8 +46,13 @@ export class Gaps {
     this.#logLost.add(shard)
   }
 
+  /** Nodes have crashed, and cannot ask the servers for the records of their last second. */
+  lacksNewest(shard: number): void {
+    this.#forgotten.add(shard)
+  }
+
   get isEmpty(): boolean {
-    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size === 0
+    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size === 0
   }
 
   /** What is missing, a sentence for each reason. */
@@ -66,6 +72,10 @@ export class Gaps {
     if (this.#logLost.size > 0)
       texts.push(
         `partial response: in ${share(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,
+      )
+    if (this.#forgotten.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#forgotten.size)}, the last samples before a crash may be missing, because the NATS servers have not answered since`,
       )
     return texts
   }

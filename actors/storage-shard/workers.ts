@@ -182,8 +182,14 @@ export class StorageWorkers {
       return void this.#join(running, log, shard, held.applied)
     }
     const end = log.end(shard)
-    const { applied } = held
+    let { applied } = held
     this.#options.others?.saved(shard, applied)
+    if (end === 0 && this.#options.others !== undefined) {
+      // the servers may be away for long, so the copy continues with the records on this disk; a later start still needs them from the log
+      await log.trim(shard, applied + 1)
+      applied = await this.#recall(running, held, shard, applied, () => !isHere())
+      if (!isHere()) return
+    }
     this.replay.total += Math.max(0, end - applied)
     const replayed = Promise.withResolvers<void>()
     if (applied < end) held.replay = { end, done: replayed.resolve }
@@ -283,7 +289,7 @@ export class StorageWorkers {
     this.#follow(running, log, shard, place.offset + 1)
   }
 
-  /** Applies records that a copy had received earlier and the servers have lost. Resolves with the offset of the copy's last record after that. */
+  /** Applies records that a copy had received earlier, and that the servers have lost or cannot deliver. Resolves with the offset of the copy's last record after that. */
   async #recall(running: Running, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     held.replay = { end: Infinity, done }

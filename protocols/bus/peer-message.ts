@@ -57,6 +57,8 @@ export type PeerView = Readonly<{
   isSure?: readonly boolean[]
   /** For each shard: whether the servers have lost its log, and this node finds out where it continues. Missing in answers of older versions. */
   isLost?: readonly boolean[]
+  /** For each shard: whether the node has crashed and not reached the servers since, so that it may not know of its last records. Missing in answers of older versions. */
+  isForgotten?: readonly boolean[]
   /** When the servers last answered this node: it lacks no records from before that. */
   heardMs?: number
   /** The members with which the node has contact, if its servers have no table of the hive. */

@@ -49,6 +49,23 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
       { kind: 'node is cut off from NATS', who: 'b', atMs: 40_620, forMs: 12_000 },
     ],
   },
+  'an alert stayed pending on the node that took it over, so that nobody told its end': {
+    seed: 9000083,
+    faults: [
+      { kind: 'an Alertmanager crashes', who: '10.0.1.1', atMs: 28_462, forMs: 14_961 },
+      { kind: 'a node joins', atMs: 47_091, forMs: 12_026 },
+      { kind: 'NATS loses its storage', atMs: 50_107, forMs: 4_236 },
+      { kind: 'an Alertmanager crashes', who: '10.0.1.2', atMs: 57_970, forMs: 5_779 },
+    ],
+  },
+  'both nodes with a shard crashed while NATS was away, and answered without what they had acknowledged': {
+    seed: 9000231,
+    faults: [
+      { kind: 'node is cut off from NATS', who: 'b', atMs: 26_344, forMs: 10_552 },
+      { kind: 'NATS is away', atMs: 35_435, forMs: 21_150 },
+      { kind: 'more nodes crash than there are copies', who: 'c', other: 'a', atMs: 35_804, forMs: 6_231 },
+    ],
+  },
   'a copy that was made of a lost log replaced the whole ones': {
     seed: 7000475,
     faults: [

@@ -158,7 +158,7 @@ export class MemberStorage implements HivePart {
     const { log, disk, dataDirectory, logger, membership, clock } = this.#parts
     const looks = await Promise.allSettled(
       this.#parts.membership.table.rows.map(async (_, shard) => {
-        await log.refresh(shard)
+        await this.#log.refresh(shard)
         const row = membership.table.rows[shard]!
         if (membership.isCutOff || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
         // if this node founds a hive with existing data, the logs continue after its snapshots
@@ -297,7 +297,7 @@ export class MemberStorage implements HivePart {
       handOver: (...given) => handOver({ workers, appender, clock }, ...given),
     })
     this.#copies = copies
-    const own = new CopyAnswers({ ...this.#parts, copies, workers, hiveLog: this.#log })
+    const own = new CopyAnswers({ ...this.#parts, copies, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
     this.#log.announceBy(appender)
     membership.onChange(() => this.#useLogs())
     this.#gone = new GoneNews({ membership, clock, logger })
