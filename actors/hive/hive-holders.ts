@@ -166,7 +166,7 @@ export class HiveHolders implements SeriesHolders {
 
   /** Adds a gap for samples that another node has yet to write to a shard's new log. @returns whether the query cannot use the rest of the shard. */
   #isOwed(shard: number, gaps: Gaps): boolean {
-    const untilMs = owedUntilMs(this.#membership.table, shard)
+    const untilMs = owedUntilMs(this.#membership, shard)
     if (untilMs <= gaps.startMs) return false
     if (gaps.needsWholeRange) gaps.lacksAll(shard)
     else gaps.lacksBefore(shard, untilMs)

@@ -112,9 +112,10 @@ export class LogChanges {
     // the new log does not have the records that this copy begins it with
     if (!(await save(shard)) && waitedMs < 2 * idleMsMax) return undefined
     const gone = await this.#gone(shard, row, copy, isThere ? (base ?? 0) : 0)
-    // other nodes may have more records: those that do not answer, and those with partial copies, which continued while all whole ones were away
+    // other nodes may have more records: those that do not answer, those with partial copies, which continued while all whole ones were away, and
+    // those that have yet to drop a copy
     const hasMore = (node: number): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > copy.offset
-    const nodes = [...row.ready, ...(row.partial ?? [])].filter(hasMore)
+    const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     if (isThere && base !== undefined)
       await membership.changeLogs!(shard, (newest) => withBase(newest, { first, base: copy.offset, gone, owed }))
@@ -151,7 +152,7 @@ export class LogChanges {
     return end >= Math.max(log - 1, ...offsets) && offsets.every((offset) => first <= offset + 1) && (await this.#parts.log.isThere(shard))
   }
 
-  /** How far the whole copies of other nodes are. `offsets`: by node, with partial copies. */
+  /** How far the whole copies of other nodes are. `offsets`: by node, with partial copies and those that the table no longer names. */
   async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, ask } = this.#parts
     const { number, table } = membership
@@ -167,7 +168,8 @@ export class LogChanges {
       if (place === null) isSilent = true
       else if (place !== undefined) places.push({ ...place, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
-    const nodes = [...ready, ...partial].filter((node) => node !== number)
+    const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
+    const nodes = [...new Set([...ready, ...partial, ...living])].filter((node) => node !== number)
     const looks = await Promise.allSettled(nodes.map(look))
     return { places, offsets, isSilent: isSilent || looks.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)) }
   }

@@ -65,7 +65,7 @@ function sharesOf(membership: WindowCollectorParts['membership'], startMs: numbe
     if (number === own || (state !== 'left' && membership.isAlive(number))) shares.set(number, [])
   table.rows.forEach(({ ready }, shard) => {
     const node = ready.includes(own) ? own : ready.find((one) => shares.has(one))
-    if (node === undefined || owedUntilMs(table, shard) > startMs)
+    if (node === undefined || owedUntilMs(membership, shard) > startMs)
       throw new PromhiveError('UNAVAILABLE', `no living node has all samples of shard ${shard}`, { shard })
     shares.get(node)!.push(shard)
   })

@@ -89,9 +89,13 @@ export function owes({ logs = [] }: TableRow, node: number): boolean {
   return logs.some(({ owed }) => owed?.nodes.includes(node) === true)
 }
 
-/** Samples of a shard from before this time may still be on their way from a copy of a lost log; -Infinity: none are. Nobody waits for nodes that have left. */
-export function owedUntilMs({ rows, nodes }: Pick<ClusterTable, 'rows' | 'nodes'>, shard: number): number {
-  const isThere = (node: number): boolean => nodes.some(({ number, state }) => number === node && state !== 'left')
+/** Samples of a shard from before this time may still be on their way from a copy of a lost log; -Infinity: none are. Nobody waits for silent nodes that have left. */
+export function owedUntilMs(
+  hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: number): boolean }>,
+  shard: number,
+): number {
+  const { rows, nodes } = hive.table
+  const isThere = (node: number): boolean => nodes.some(({ number, state }) => number === node && (state !== 'left' || hive.isAlive(node)))
   return Math.max(-Infinity, ...(rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity)))
 }
 

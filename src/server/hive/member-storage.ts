@@ -420,7 +420,7 @@ export class MemberStorage implements HivePart {
   unsettled(): string[] {
     const { table } = this.#parts.membership
     const { rows } = table
-    const owed = rows.filter((_, shard) => this.isFirst(shard) && owedUntilMs(table, shard) > -Infinity).length
+    const owed = rows.filter((_, shard) => this.isFirst(shard) && owedUntilMs(this.#parts.membership, shard) > -Infinity).length
     const lost = rows.filter((_, shard) => this.#workers?.holds(shard) === true && !this.#workers.isFollowing(shard)).length
     const outdated = this.#copies?.outdated ?? 0
     return [

@@ -48,8 +48,11 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
   const owed = (nodes, toMs) => ({ owed: { nodes, toMs } })
   const row = withNewLog({ ...first, partial: [3] }, 1, 1, { first: 1_000, base: 50, ...owed([2, 3], 9_000) })
   expect(row.partial).toBe(undefined)
-  const untilMs = (one, left = []) =>
-    owedUntilMs({ rows: [one], nodes: [1, 2, 3].map((number) => ({ number, state: left.includes(number) ? 'left' : 'member' })) }, 0)
+  const untilMs = (one, left = [], alive = []) => {
+    const nodes = [1, 2, 3].map((number) => ({ number, state: left.includes(number) ? 'left' : 'member' }))
+    return owedUntilMs({ table: { rows: [one], nodes }, isAlive: (node) => alive.includes(node) }, 0)
+  }
+  expect(untilMs(row, [2, 3], [3])).toBe(9_000)
   expect([untilMs(first), untilMs(row), untilMs(row, [2]), untilMs(row, [2, 3])]).toEqual([-Infinity, 9_000, 9_000, -Infinity])
   const less = withBase(row, { first: 1_000, base: 45, ...owed([3], 9_500) })
   expect(less.logs[0].owed).toEqual({ nodes: [2, 3], toMs: 9_500 })
