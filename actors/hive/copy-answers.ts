@@ -96,7 +96,7 @@ export class CopyAnswers implements OwnCopies {
     const { table, isCutOff } = membership
     const looks = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-      const applied = { end: Math.max(this.written(shard), received, hiveLog.foundEnd(shard) ?? 0), isSure: false }
+      const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isCutOff) return applied
       const told = hiveLog.endOf(shard).then(
         // the end of a new, empty log says nothing about the lost one
@@ -115,7 +115,8 @@ export class CopyAnswers implements OwnCopies {
       applied: shards.map((shard) => hiveLog.appliedTo(shard)),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
-      isForgotten: shards.map((shard) => hasCrashed && hiveLog.foundEnd(shard) === undefined),
+      isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
+      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
       heardMs: clock.nowMs() - this.quietMs,
       table: table.revision > revision ? encodeTable(table) : null,
     }

@@ -46,7 +46,8 @@ const againMs = 250
 const silentMs = 10_000
 /** How often an unreachable node is still asked for its knowledge. Otherwise, a node without contact might consider its own copy complete. */
 const lookAgainMs = 5_000
-const lookSilentMs = 1_000
+/** Longer than a node waits for the servers before it answers (copy-answers.ts). */
+const lookSilentMs = 1_300
 /** A node that has had no answer from the NATS servers for this time does not know whether others have written since. */
 const quietMsMax = 3_000
 const probeMs = 500
@@ -66,8 +67,8 @@ type View = Readonly<{
   lost: ReadonlySet<number>
   /** Shards whose last records may be known to no node, because both the writer and the node that acknowledged them may have crashed since. */
   forgotten: ReadonlySet<number>
-  /** By node: wall time until which it had received all records. */
-  heardMs: ReadonlyMap<number, number>
+  /** By shard and node: wall time until which the copy had received all records. */
+  completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
   /** Whether an unreachable node may continue to write. */
   isPart: boolean
 }>
@@ -138,7 +139,7 @@ export class HiveHolders implements SeriesHolders {
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
             else if (view!.sure.has(shard)) continue
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
-            else if (view!.isPart) gaps!.lacksSince(shard, view!.heardMs.get(node) ?? this.#clock.nowMs())
+            else if (view!.isPart) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
           }
           return void answers.push(...outcome.value)
         }
@@ -242,7 +243,7 @@ export class HiveHolders implements SeriesHolders {
     const cutOff = new Set<number>()
     const sure = new Set<number>()
     const lost = new Set<number>()
-    const heardMs = new Map<number, number>()
+    const completeMs = new Map(shards.map((shard) => [shard, new Map<number, number>()]))
     const reached = new Set<number>()
     const forgetful = shards.map((): number[] => [])
     const ask = async (node: number): Promise<void> => {
@@ -259,11 +260,20 @@ export class HiveHolders implements SeriesHolders {
       reached.add(node)
       // nodes with an older version do not know this request
       if (known === null || known === undefined) return
-      const { isCutOff, ends: heard, isSure = [], isLost = [], isForgotten = [], heardMs: lastMs, table: newer } = known as PeerView
+      const {
+        isCutOff,
+        ends: heard,
+        isSure = [],
+        isLost = [],
+        isForgotten = [],
+        completeMs: untilMs,
+        heardMs = 0,
+        table: newer,
+      } = known as PeerView
       if (isCutOff) cutOff.add(node)
-      if (lastMs !== undefined) heardMs.set(node, lastMs)
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
+        completeMs.get(shard)!.set(node, untilMs?.[i] ?? heardMs)
         if (isSure[i] === true) sure.add(shard)
         if (isLost[i] === true) lost.add(shard)
         if (isForgotten[i] === true) forgetful[i]!.push(node)
@@ -280,7 +290,7 @@ export class HiveHolders implements SeriesHolders {
       const { ready } = table.rows[shard]!
       return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
     }
-    return { ends, cutOff, sure, lost, forgotten: new Set(shards.filter(isForgotten)), heardMs, isPart }
+    return { ends, cutOff, sure, lost, forgotten: new Set(shards.filter(isForgotten)), completeMs, isPart }
   }
 
   /** Whether an unreachable node may have written since the servers last answered this one. A node that was silent before that has not. */

@@ -9,6 +9,7 @@ import { appendAll } from '../../src/base/append-all.ts'
 import { isRepeatable } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/appender.ts'
 import type { EarlyRecord } from '../storage-shard/operations.ts'
+import { ConfirmedEnds } from './confirmed-ends.ts'
 import type { ReceivedRecords } from './received-records.ts'
 import type { Spool } from './spool.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
@@ -38,8 +39,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #clock: Clock
   readonly #written: number[] = []
   readonly #applied: number[] = []
-  /** By shard: the end of its log when the servers first named it after this start. */
-  readonly #foundEnds: number[] = []
+  readonly confirmed = new ConfirmedEnds()
   readonly #needed = new Map<number, number>()
   /** By shard: the first record that remote write needs. It needs all records of a shard that is missing here. */
   readonly #kept = new Map<number, number>()
@@ -111,10 +111,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Requests a log's current start and end. Throws UNAVAILABLE if no server answers. */
   async refresh(shard: number): Promise<Readonly<{ first: number; end: number }>> {
+    const startMs = this.#clock.monotonicMs()
     try {
       const ends = await this.#log.refresh(shard)
       this.#answered(true)
-      this.#foundEnds[shard] ??= ends.end
+      // a server that has lost the others names an end that may be outdated
+      this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#untakenSinceMs))
       return ends
     } catch (thrown) {
       this.#answered(false)
@@ -134,6 +136,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       const outcome = await this.send(shard, record, first)
       // the log was replaced, and the record may be in the lost one
       if (log !== this.#logs[shard]) continue
+      // this holds for a retry, too, which may get the offset of the first attempt
+      if (outcome.kind === 'ok') this.confirmed.confirm(shard, outcome.offset, startMs)
       if (outcome.kind === 'ok')
         this.#taken(shard, { offset: outcome.offset, record: { ...first, bytes: record }, sentMs: this.#clock.monotonicMs() })
       if (outcome.kind === 'ok' || outcome.kind === 'tooBig') return outcome
@@ -311,11 +315,6 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#written[shard] ?? 0
   }
 
-  /** An offset after which this node wrote and acknowledged nothing before this start; undefined until the servers have answered. */
-  foundEnd(shard: number): number | undefined {
-    return this.#foundEnds[shard]
-  }
-
   /** The first record of a shard that this node still needs; undefined: not known yet. */
   needed(shard: number): number | undefined {
     const needed = this.#needed.get(shard)
@@ -356,7 +355,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
   follow(shard: number, from: number, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
     if (!this.#needed.has(shard)) this.#needed.set(shard, from)
+    this.confirmed.receive(shard, from - 1)
     const take = (record: LogRecord): void => {
+      this.confirmed.receive(shard, record.offset)
       this.#listeners.get(shard)?.(record)
       this.#received?.take(shard, record)
       handler(record)

@@ -65,10 +65,11 @@ export class Gaps {
       texts.push(
         `partial response: in ${share(this.#until.size)}, samples from before ${time(Math.max(...this.#until.values()))} may be missing, because no node that has them answers`,
       )
-    if (this.#from.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#from.size)}, samples since ${time(Math.min(...this.#from.values()))} may be missing, because this part of the hive is cut off`,
-      )
+    if (this.#from.size > 0) {
+      const fromMs = Math.min(...this.#from.values())
+      const samples = fromMs > 0 ? `samples since ${time(fromMs)}` : 'samples'
+      texts.push(`partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`)
+    }
     if (this.#logLost.size > 0)
       texts.push(
         `partial response: in ${share(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,

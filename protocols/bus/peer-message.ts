@@ -59,7 +59,9 @@ export type PeerView = Readonly<{
   isLost?: readonly boolean[]
   /** For each shard: whether the node has crashed and not reached the servers since, so that it may not know of its last records. Missing in answers of older versions. */
   isForgotten?: readonly boolean[]
-  /** When the servers last answered this node: it lacks no records from before that. */
+  /** For each shard: the wall time until which the node's copy has all records; 0 if unknown. Missing in answers of older versions. */
+  completeMs?: readonly number[]
+  /** When the servers last answered this node, which older versions take for `completeMs`. */
   heardMs?: number
   /** The members with which the node has contact, if its servers have no table of the hive. */
   here?: readonly number[]

@@ -66,6 +66,13 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
       { kind: 'more nodes crash than there are copies', who: 'c', other: 'a', atMs: 35_804, forMs: 6_231 },
     ],
   },
+  'a node that was back took the answers for other shards as a sign that it lacked nothing old of one without a leader': {
+    seed: 9100266,
+    faults: [
+      { kind: 'node is cut off from everyone', who: 'a', atMs: 35_873, forMs: 12_602 },
+      { kind: 'a stream has no leader', shard: 3, atMs: 46_116, forMs: 13_824 },
+    ],
+  },
   'a copy that was made of a lost log replaced the whole ones': {
     seed: 7000475,
     faults: [
