@@ -15,7 +15,7 @@ export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, i
     if (times.length === 0) return false
     labelBytes.length = 0
     encodeLabels(labels, labelBytes)
-    return isMeant(placementHash(labelBytes.written()) & (shardsTotal - 1))
+    return isMeant(placementHash(labelBytes) & (shardsTotal - 1))
   })
   // Two servers may have the same series
   const byLabels = new Map<string, RemoteColumns[]>()

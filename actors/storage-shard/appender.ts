@@ -91,15 +91,21 @@ export class LogAppender implements Appender {
   open(labels: Labels): SeriesHandle {
     this.#labels.length = 0
     encodeLabels(labels, this.#labels)
-    return this.openBytes(this.#labels.written())
+    return this.#open(this.#labels)
   }
 
   openBytes(labels: Uint8Array): SeriesHandle {
+    this.#labels.length = 0
+    this.#labels.raw(labels)
+    return this.#open(this.#labels)
+  }
+
+  #open(labels: ByteWriter): SeriesHandle {
     const outbox = this.#outboxes[placementHash(labels) & (this.#options.shards - 1)]!
     const ref = takeRef(outbox, this.#options.clock)
     // every series gets a later time than the one before, even while the clock stands still or is set back
     this.#createdUs = Math.max(this.#createdUs + 1, this.#options.clock.nowMs() * 1000)
-    outbox.builder.announce(ref, labels, this.#createdUs)
+    outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
     if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
     return ((ref << this.#shardBits) | outbox.shard) >>> 0
   }

@@ -100,6 +100,6 @@ function ofShards(block: BlockReader, set: BlockSeriesSet, total: number, isMean
   return set.filtered((ref) => {
     labelBytes.length = 0
     encodeLabels(block.labelsOf(ref), labelBytes)
-    return isMeant(placementHash(labelBytes.written()) & (total - 1))
+    return isMeant(placementHash(labelBytes) & (total - 1))
   })
 }

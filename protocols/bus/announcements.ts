@@ -1,5 +1,6 @@
 // Reads the series that a write batch announces; write-batch.ts describes the format. The reader is a cursor, not a loop with a callback: a thousand targets that begin at once
 // announce their series in the first seconds of a process, and V8 would compile such a loop again and again, each time with the whole path of a new series inside.
+import { copyRange, viewOf } from '../../src/base/byte-ranges.ts'
 import { ByteReader } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
 import { corrupt } from './batch-columns.ts'
@@ -13,6 +14,7 @@ export class AnnouncementReader {
   labels: Uint8Array
   from = 0
   to = 0
+  #view: DataView
   readonly #reader: ByteReader
   readonly #frontCoded: boolean
   readonly #dated: boolean
@@ -22,6 +24,7 @@ export class AnnouncementReader {
     this.#frontCoded = frontCoded
     this.#dated = dated
     this.labels = frontCoded ? new Uint8Array(1024) : bytes
+    this.#view = viewOf(this.labels)
   }
 
   /** Reads the next announcement. @returns false at the end. Throws PromhiveError STORAGE_CORRUPT or DECODE if the bytes are invalid. */
@@ -49,7 +52,7 @@ export class AnnouncementReader {
 
   /** Makes the label bytes from those before: keeps the first and the last ones, and reads those between them. */
   #edit(prefix: number, suffix: number, middle: number): void {
-    const { bytes, position } = this.#reader
+    const { view, position } = this.#reader
     const length = this.to
     const next = prefix + middle + suffix
     if (next > limits.labelBytesPerSeriesMax) throw corrupt(`labels of ${next} bytes`)
@@ -57,10 +60,11 @@ export class AnnouncementReader {
       const grown = new Uint8Array(next * 2)
       grown.set(this.labels)
       this.labels = grown
+      this.#view = viewOf(grown)
     }
     const { labels } = this
     if (next !== length) labels.copyWithin(next - suffix, length - suffix, length)
-    for (let i = 0; i < middle; i++) labels[prefix + i] = bytes[position + i]!
+    copyRange(view, position, this.#view, prefix, middle)
     this.#reader.position = position + middle
     this.to = next
   }

@@ -114,14 +114,15 @@ export function packValues(values: Float64Array, bits: Uint32Array, n: number, o
   let lowBefore = 0
   let highBefore = 0
   for (let i = 0; i < n; i++) {
-    const low = bits[i * 2]!
-    const high = bits[i * 2 + 1]!
+    // signed, because V8 would make objects for the larger unsigned numbers until it has fully optimized this loop
+    const low = bits[i * 2]! | 0
+    const high = bits[i * 2 + 1]! | 0
     if (low === lowBefore && high === highBefore) continue
     lowBefore = low
     highBefore = high
     const value = values[i]!
     let tag = 15
-    if (Math.floor(value) === value && value <= wholeMax && value >= -wholeMax && high !== 0x80000000) {
+    if (Math.floor(value) === value && value <= wholeMax && value >= -wholeMax && high !== -0x80000000) {
       let number = value - beforeWhole
       tag = 1
       if ((value < 0 ? -value : value) <= (number < 0 ? -number : number)) {
@@ -214,8 +215,8 @@ export function unpackValues(bytes: Uint8Array, from: number, end: number, value
       continue
     }
     if (tag === 15) {
-      low = bits[i * 2] = view.getUint32(at, true)
-      high = bits[i * 2 + 1] = view.getUint32(at + 4, true)
+      low = bits[i * 2] = view.getInt32(at, true)
+      high = bits[i * 2 + 1] = view.getInt32(at + 4, true)
       at += 8
       before = values[i]!
       continue
@@ -239,8 +240,8 @@ export function unpackValues(bytes: Uint8Array, from: number, end: number, value
       value = tag === 14 ? number / 1000 : (tag === 12 ? hundredthsOf(before) + number : number) / 100
     }
     before = values[i] = value
-    low = bits[i * 2]!
-    high = bits[i * 2 + 1]!
+    low = bits[i * 2]! | 0
+    high = bits[i * 2 + 1]! | 0
   }
 }
 

@@ -14,6 +14,7 @@
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
 // Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (write-batch-plain.ts).
+import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
 import type { WriteBatch } from './batch-parts.ts'
 import { assert } from '../../src/base/assert.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
@@ -88,8 +89,7 @@ export class WriteBatchBuilder {
   /** Of the last announcement: its ref and its label bytes. */
   #lastRef = -1
   #lastCreated = 0
-  #lastLabels = new Uint8Array(firstCapacity)
-  #lastLength = 0
+  readonly #lastLabels = new ByteWriter(firstCapacity)
   #released: number[] = []
   #histograms: BatchHistogram[] = []
   #exemplars: BatchExemplar[] = []
@@ -107,31 +107,32 @@ export class WriteBatchBuilder {
   }
   /** @param createdUs when the series was created, if it is new: orders series over all shards and nodes. */
   announce(ref: number, labelBytes: Uint8Array, createdUs = 0): void {
+    this.announceRange(ref, viewOf(labelBytes), 0, labelBytes.length, createdUs)
+  }
+  /** Like `announce`, for the label bytes [from, to) of a view. */
+  announceRange(ref: number, labels: DataView, from: number, to: number, createdUs: number): void {
     const last = this.#lastLabels
-    const length = labelBytes.length
-    const most = Math.min(length, this.#lastLength)
-    let prefix = 0
-    while (prefix < most && last[prefix] === labelBytes[prefix]) prefix++
-    let suffix = 0
-    while (suffix < most - prefix && last[this.#lastLength - 1 - suffix] === labelBytes[length - 1 - suffix]) suffix++
+    const length = to - from
+    const most = Math.min(length, last.length)
+    const prefix = commonPrefix(last.view, 0, labels, from, most)
+    const suffix = commonSuffix(last.view, last.length, labels, to, most - prefix)
     const out = this.#announcements
     out.varint(ref - this.#lastRef - 1)
     out.varint(createdUs - this.#lastCreated)
     out.uvarint(prefix)
     out.uvarint(suffix)
     out.uvarint(length - prefix - suffix)
-    out.part(labelBytes, prefix, length - suffix)
+    out.range(labels, from + prefix, to - suffix)
     this.#lastRef = ref
     this.#lastCreated = createdUs
-    this.#lastLength = length
-    if (length > last.length) this.#lastLabels = new Uint8Array(length * 2)
-    this.#lastLabels.set(labelBytes)
+    last.length = prefix
+    last.range(labels, from + prefix, to)
   }
   #clearAnnouncements(): void {
     this.#announcements.length = 0
     this.#lastRef = -1
     this.#lastCreated = 0
-    this.#lastLength = 0
+    this.#lastLabels.length = 0
   }
   release(ref: number): void {
     this.#released.push(ref)

@@ -1,3 +1,4 @@
+import { copyRange } from './byte-ranges.ts'
 import { PromhiveError } from './errors.ts'
 
 const utf8 = new TextEncoder()
@@ -79,6 +80,12 @@ export class ByteWriter {
     let to = this.length
     for (let from = start; from < end; from++) out[to++] = bytes[from]!
     this.length = to
+  }
+  /** Appends the bytes [start, end) of a view. */
+  range(view: DataView, start: number, end: number): void {
+    this.reserve(end - start)
+    copyRange(view, start, this.view, this.length, end - start)
+    this.length += end - start
   }
   /** Appends a text in UTF-8, with its length before it. */
   text(value: string): void {

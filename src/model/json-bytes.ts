@@ -3,6 +3,7 @@
 //   page ┌ written ┐  page ┌ written ┐  page ┌ written │ room ┐      parts() are views of the pages, in order
 //
 // Numbers, times and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and util/jsonutil.
+import { viewOf } from '../base/byte-ranges.ts'
 import { labelTexts } from './label-texts.ts'
 import type { Labels } from './labels.ts'
 import { formatFloatE, formatFloatF } from './number-text.ts'
@@ -294,10 +295,6 @@ function writeMillionths(bytes: Uint8Array, start: number, millionths: number): 
     fraction = tenth
   }
   return end
-}
-
-function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, byteLength)
 }
 
 const encoder = new TextEncoder()

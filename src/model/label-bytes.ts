@@ -39,35 +39,49 @@ export function decodeLabels(bytes: Uint8Array): Labels {
 export function hashBytes(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   let h = seed | 0
   let i = start
-  for (const last = end - 4; i <= last; i += 4) {
-    let k = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24)
-    k = Math.imul(k, 0xcc9e2d51)
-    k = (k << 15) | (k >>> 17)
-    h ^= Math.imul(k, 0x1b873593)
-    h = (h << 13) | (h >>> 19)
-    h = (Math.imul(h, 5) + 0xe6546b64) | 0
-  }
+  for (const last = end - 4; i <= last; i += 4)
+    h = mixWord(h, bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24))
   let k = 0
   for (let shift = 0; i < end; i++, shift += 8) k |= bytes[i]! << shift
-  k = Math.imul(k, 0xcc9e2d51)
-  k = (k << 15) | (k >>> 17)
-  h ^= Math.imul(k, 0x1b873593)
-  h ^= end - start
-  h ^= h >>> 16
-  h = Math.imul(h, 0x85ebca6b)
-  h ^= h >>> 13
-  h = Math.imul(h, 0xc2b2ae35)
-  return (h ^ (h >>> 16)) >>> 0
+  return finishHash(h, k, end - start) >>> 0
+}
+
+/** The bits of `hashBytes` as a signed number, for which V8 makes no object. Twice as fast, for callers that have a view. */
+export function hashRange(view: DataView, start: number, end: number, seed: number): number {
+  let h = seed | 0
+  let i = start
+  for (const last = end - 4; i <= last; i += 4) h = mixWord(h, view.getInt32(i, true))
+  let k = 0
+  for (let shift = 0; i < end; i++, shift += 8) k |= view.getUint8(i) << shift
+  return finishHash(h, k, end - start)
+}
+
+function scramble(word: number): number {
+  const k = Math.imul(word, 0xcc9e2d51)
+  return Math.imul((k << 15) | (k >>> 17), 0x1b873593)
+}
+
+function mixWord(hash: number, word: number): number {
+  const h = hash ^ scramble(word)
+  return (Math.imul((h << 13) | (h >>> 19), 5) + (0xe6546b64 | 0)) | 0
+}
+
+/** @param rest the bytes after the last whole word. */
+function finishHash(hash: number, rest: number, length: number): number {
+  let h = hash ^ scramble(rest) ^ length
+  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)
+  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35)
+  return h ^ (h >>> 16)
 }
 
 /**
  * The hash that assigns a series to a shard. It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard.
- * The bytes must be canonical.
+ * The writer must have canonical label bytes.
  */
-export function placementHash(bytes: Uint8Array): number {
+export function placementHash({ bytes, view, length: end }: ByteWriter): number {
   let h = 0
   let i = 0
-  while (i < bytes.length) {
+  while (i < end) {
     const labelStart = i
     let length = bytes[i++]!
     if (length >= 0x80) {
@@ -86,9 +100,9 @@ export function placementHash(bytes: Uint8Array): number {
       i = more.position
     }
     i += length
-    if (!skip) h = hashBytes(bytes, labelStart, i, h)
+    if (!skip) h = hashRange(view, labelStart, i, h)
   }
-  return h
+  return h >>> 0
 }
 
 function isQuantile(bytes: Uint8Array, at: number): boolean {

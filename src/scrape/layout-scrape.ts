@@ -8,7 +8,7 @@
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'
-import { hashBytes } from '../model/label-bytes.ts'
+import { hashRange } from '../model/label-bytes.ts'
 import type { MetricType } from '../model/metadata.ts'
 import { readExemplar, readLabels } from '../../protocols/exposition/entries.ts'
 import { entry, terminated, type Dialect, type LineReader } from '../../protocols/exposition/line-reader.ts'
@@ -297,6 +297,7 @@ export class LayoutScrape implements SeriesCache {
     seen.fill(1, 0, first)
     seen.fill(0, first, old.count)
     const bytes = this.#bytes
+    const view = this.#view
     const reader = scratch.readers[this.#dialect]
     const { honorTimestamps, trackTimestampsStaleness } = this.#rules
     /** Identities of series that are new, or that were written in another way before. */
@@ -333,13 +334,13 @@ export class LayoutScrape implements SeriesCache {
       const to = reader.prefixEnd
       position = reader.position
       if (kind === entry.eof) {
-        after.push(bytes, from, to, 0, flag.text | flag.eof)
+        after.push(view, from, to, 0, flag.text | flag.eof)
         break
       }
       if (kind !== entry.series) {
         const flags = flag.text | (kind === entry.type ? flag.type : 0)
-        after.push(bytes, from, to, 0, flags)
-        const next = this.#findAhead(before, k, bytes, from, to, flag.text)
+        after.push(view, from, to, 0, flags)
+        const next = this.#findAhead(before, k, view, from, to, flag.text)
         if (next >= 0) k = next + 1
         runStart = k
         continue
@@ -347,30 +348,30 @@ export class LayoutScrape implements SeriesCache {
       this.#scraped++
       const own = honorTimestamps && reader.hasTime
       const trackedFlag = !own || trackTimestampsStaleness ? flag.tracked : 0
-      let m = this.#findAhead(before, k, bytes, from, to, flag.sample | flag.dropped)
+      let m = this.#findAhead(before, k, view, from, to, flag.sample | flag.dropped)
       let hash = -1
       if (m < 0 && old.count > 0) {
         if (!indexed) {
           yield* this.#indexAll(before)
           indexed = true
         }
-        hash = hashBytes(bytes, from, to, scratch.hashSeed)
-        m = scratch.known.find(before, hash, bytes, from, to)
+        hash = hashRange(view, from, to, scratch.hashSeed) >>> 0
+        m = scratch.known.find(before, hash, view, from, to)
       }
       if (m >= 0) {
         const f = before.flags[m]!
         if ((f & flag.dropped) !== 0) {
-          after.push(bytes, from, to, 0, flag.dropped)
+          after.push(view, from, to, 0, flag.dropped)
           seen[m] = 1
           k = m + 1
         } else {
           this.#kept++
           const handle = before.handles[m]!
-          if (seen[m] === 1) this.#again(batch, handle, bytes, from, to, reader, own, trackedFlag)
+          if (seen[m] === 1) this.#again(batch, handle, view, from, to, reader, own, trackedFlag)
           else {
             seen[m] = 1
             this.#take(batch, handle, reader, own)
-            after.push(bytes, from, to, handle, flag.sample | trackedFlag)
+            after.push(view, from, to, handle, flag.sample | trackedFlag)
             // From now on the series has its own timestamps, so the samples with scrape times end here
             if ((f & flag.tracked) !== 0 && trackedFlag === 0 && this.#live) batch.pushStale(handle)
             k = m + 1
@@ -380,31 +381,31 @@ export class LayoutScrape implements SeriesCache {
         continue
       }
       runStart = k
-      if (hash < 0) hash = hashBytes(bytes, from, to, scratch.hashSeed)
-      const twin = scratch.fresh.find(after, hash, bytes, from, to)
+      if (hash < 0) hash = hashRange(view, from, to, scratch.hashSeed) >>> 0
+      const twin = scratch.fresh.find(after, hash, view, from, to)
       if (twin >= 0) {
-        if ((after.flags[twin]! & flag.dropped) !== 0) after.push(bytes, from, to, 0, flag.dropped)
+        if ((after.flags[twin]! & flag.dropped) !== 0) after.push(view, from, to, 0, flag.dropped)
         else {
           this.#kept++
-          this.#again(batch, after.handles[twin]!, bytes, from, to, reader, own, trackedFlag)
+          this.#again(batch, after.handles[twin]!, view, from, to, reader, own, trackedFlag)
         }
         continue
       }
       for (; typeScanned < after.count; typeScanned++) {
         if ((after.flags[typeScanned]! & flag.type) !== 0) type = typeOf(after, typeScanned)
       }
-      const direct = this.#labels.bytesOf(reader, type)
+      const direct = this.#labels.bytesOf(reader, view, type)
       const labels = direct === null ? this.#labels.of(readLabels(reader, type, null)) : null
       scratch.fresh.add(hash, after.count)
       if (direct === null && labels === null) {
-        after.push(bytes, from, to, 0, flag.dropped)
+        after.push(view, from, to, 0, flag.dropped)
         continue
       }
       this.#kept++
       if (this.#rules.sampleLimit > 0 && this.#taken >= this.#rules.sampleLimit) {
         // The scrape has failed already: the remaining lines are only counted, and open no series
         this.#taken++
-        after.push(bytes, from, to, 0, flag.sample | trackedFlag)
+        after.push(view, from, to, 0, flag.sample | trackedFlag)
         continue
       }
       const handle = direct === null ? this.#appender.open(labels!) : this.#appender.openBytes(direct)
@@ -414,7 +415,7 @@ export class LayoutScrape implements SeriesCache {
       }
       if (this.#counted.length === 0 || !hasHash(this.#counted, hash)) this.#added++
       this.#take(batch, handle, reader, own)
-      after.push(bytes, from, to, handle, flag.sample | trackedFlag)
+      after.push(view, from, to, handle, flag.sample | trackedFlag)
     }
     this.#checkSampleLimit()
     for (let m = 0; m < old.count; m++) {
@@ -461,7 +462,7 @@ export class LayoutScrape implements SeriesCache {
       const f = flags[k]!
       const prefixEnd = position + starts[k + 1]! - starts[k]!
       if ((f & (flag.duplicate | flag.eof)) !== 0 || seen[k] === 1 || prefixEnd > end) break
-      if (!prefixEquals(before, k, bytes, position, prefixEnd)) break
+      if (!prefixEquals(before, k, this.#view, position, prefixEnd)) break
       if ((f & flag.text) !== 0) position = prefixEnd
       else {
         reader.start = position
@@ -513,7 +514,7 @@ export class LayoutScrape implements SeriesCache {
   #again(
     batch: BatchBuilder,
     handle: SeriesHandle,
-    bytes: Uint8Array,
+    view: DataView,
     from: number,
     to: number,
     reader: LineReader,
@@ -522,7 +523,7 @@ export class LayoutScrape implements SeriesCache {
   ): void {
     if (own) this.#take(batch, handle, reader, own)
     else this.#duplicates++
-    this.#scratch.after.push(bytes, from, to, handle, flag.sample | flag.duplicate | flags)
+    this.#scratch.after.push(view, from, to, handle, flag.sample | flag.duplicate | flags)
   }
 
   #checkSampleLimit(): void {
@@ -532,12 +533,12 @@ export class LayoutScrape implements SeriesCache {
   }
 
   /** Looks for an entry with this prefix among the next ones that have not been found in this body yet. */
-  #findAhead(before: FlatLayout, k: number, bytes: Uint8Array, from: number, to: number, wanted: number): number {
+  #findAhead(before: FlatLayout, k: number, view: DataView, from: number, to: number, wanted: number): number {
     const { seen } = this.#scratch
     const end = Math.min(before.count, k + lookAhead)
     for (let m = k; m < end; m++) {
       const f = before.flags[m]!
-      if ((f & wanted) !== 0 && (f & flag.duplicate) === 0 && seen[m] === 0 && prefixEquals(before, m, bytes, from, to)) return m
+      if ((f & wanted) !== 0 && (f & flag.duplicate) === 0 && seen[m] === 0 && prefixEquals(before, m, view, from, to)) return m
     }
     return -1
   }
@@ -549,7 +550,7 @@ export class LayoutScrape implements SeriesCache {
       if (k % copiedEntries === copiedEntries - 1) yield
       const f = before.flags[k]!
       if ((f & (flag.text | flag.duplicate)) === 0)
-        known.add(hashBytes(before.bytes, before.starts[k]!, before.starts[k + 1]!, hashSeed), k)
+        known.add(hashRange(before.view, before.starts[k]!, before.starts[k + 1]!, hashSeed) >>> 0, k)
     }
   }
 }

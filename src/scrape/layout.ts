@@ -6,6 +6,7 @@
 //
 // A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same answer, which equals entry k − 1; then the suffix is
 // compared. Values, times and exemplars are not stored. An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
+import { commonPrefix, copyRange, viewOf } from '../base/byte-ranges.ts'
 import { firstCapacity } from '../base/grow-column.ts'
 import type { Steps } from '../base/steps.ts'
 import type { SeriesHandle } from '../model/appender.ts'
@@ -90,6 +91,7 @@ export const emptyLayout = new Layout(0, {
 export class FlatLayout {
   count = 0
   bytes = new Uint8Array(firstCapacity)
+  view = viewOf(this.bytes)
   /** starts[count] is the end of the last prefix. */
   starts = new Uint32Array(firstCapacity + 1)
   handles = new Uint32Array(firstCapacity)
@@ -119,16 +121,16 @@ export class FlatLayout {
       const grown = new Uint8Array(Math.max(needBytes, this.bytes.length * 2))
       grown.set(this.bytes.subarray(0, this.starts[this.count]))
       this.bytes = grown
+      this.view = viewOf(grown)
     }
   }
 
-  push(source: Uint8Array, start: number, end: number, handle: number, flags: number): void {
+  push(source: DataView, start: number, end: number, handle: number, flags: number): void {
     const length = end - start
     this.reserve(1, length)
     const k = this.count++
     const at = this.starts[k]!
-    const { bytes } = this
-    for (let i = 0; i < length; i++) bytes[at + i] = source[start + i]!
+    copyRange(source, start, this.view, at, length)
     this.starts[k + 1] = at + length
     this.handles[k] = handle
     this.flags[k] = flags
@@ -162,16 +164,16 @@ export class FlatLayout {
       this.starts[k + 1] = total
     }
     this.reserve(0, total)
-    const { bytes, starts } = this
-    const { suffixes, shared, ends } = layout
+    const { view, starts } = this
+    const { shared, ends } = layout
+    const suffixes = viewOf(layout.suffixes)
     let before = 0
     let from = 0
     for (let k = 0; k < layout.count; k++) {
       if (k % stepLength === stepLength - 1) yield
-      let at = starts[k]!
-      for (let i = before, end = before + shared[k]!; i < end; i++) bytes[at++] = bytes[i]!
       const to = ends[k]!
-      for (let i = from; i < to; i++) bytes[at++] = suffixes[i]!
+      copyRange(view, before, view, starts[k]!, shared[k]!)
+      copyRange(suffixes, from, view, starts[k]! + shared[k]!, to - from)
       from = to
       before = starts[k]!
     }
@@ -180,7 +182,7 @@ export class FlatLayout {
 
   /** Compresses the layout into arrays of exactly the needed size. */
   *compress(): Steps<Layout> {
-    const { count, bytes, starts } = this
+    const { count, view, starts } = this
     const shared = new Uint16Array(count)
     const ends = new Uint32Array(count)
     let total = 0
@@ -193,17 +195,17 @@ export class FlatLayout {
       let same = 0
       if (k > 0) {
         const before = starts[k - 1]!
-        const limit = Math.min(length, start - before, 0xffff)
-        while (same < limit && bytes[before + same] === bytes[start + same]) same++
+        same = commonPrefix(view, before, view, start, Math.min(length, start - before, 0xffff))
       }
       shared[k] = same
       total += length - same
       ends[k] = total
     }
     const suffixes = new Uint8Array(total)
-    for (let k = 0, at = 0; k < count; k++) {
+    const into = viewOf(suffixes)
+    for (let k = 0, at = 0; k < count; at = ends[k++]!) {
       if (k % stepLength === stepLength - 1) yield
-      for (let i = starts[k]! + shared[k]!, end = starts[k + 1]!; i < end; i++) suffixes[at++] = bytes[i]!
+      copyRange(view, starts[k]! + shared[k]!, into, at, ends[k]! - at)
     }
     return new Layout(count, {
       shared,
@@ -237,7 +239,7 @@ export class PrefixIndex {
   }
 
   /** The entry of `layout` with these bytes; −1 if there is none. */
-  find(layout: FlatLayout, hash: number, source: Uint8Array, start: number, end: number): number {
+  find(layout: FlatLayout, hash: number, source: DataView, start: number, end: number): number {
     const mask = this.#mask
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
       const k = this.#slots[slot]! - 1
@@ -272,10 +274,8 @@ export class PrefixIndex {
   }
 }
 
-export function prefixEquals(layout: FlatLayout, k: number, source: Uint8Array, start: number, end: number): boolean {
-  let at = layout.starts[k]!
-  if (layout.starts[k + 1]! - at !== end - start) return false
-  const { bytes } = layout
-  for (let i = start; i < end; i++) if (bytes[at++] !== source[i]) return false
-  return true
+export function prefixEquals(layout: FlatLayout, k: number, source: DataView, start: number, end: number): boolean {
+  const at = layout.starts[k]!
+  const length = end - start
+  return layout.starts[k + 1]! - at === length && commonPrefix(layout.view, at, source, start, length) === length
 }

@@ -6,7 +6,8 @@ import { limits } from '../base/limits.ts'
 import { labelBytes } from '../model/label-bytes.ts'
 import type { Labels } from '../model/labels.ts'
 import type { MetricType } from '../model/metadata.ts'
-import { utf8Bytes } from '../base/bytes.ts'
+import { viewOf } from '../base/byte-ranges.ts'
+import { ByteWriter, utf8Bytes } from '../base/bytes.ts'
 import { normalBound } from '../../protocols/exposition/entries.ts'
 import type { LineReader } from '../../protocols/exposition/line-reader.ts'
 import { latin1Text } from '../../protocols/exposition/line-text.ts'
@@ -14,13 +15,14 @@ import { latin1Text } from '../../protocols/exposition/line-text.ts'
 const QUOTE = 34
 const BACKSLASH = 92
 const metricName = utf8Bytes('__name__')
+const metricNameView = viewOf(metricName)
 /** Number of bucket bounds whose texts are remembered. Ordinary targets do not have more. */
 const boundsMax = 1000
-/** Lengths up to this one are stored in one byte. */
-const shortMax = 127
+const boundBytesMax = 127
 
 /** Memory that all calls use. `order`: positions of the exposed labels in the reader's list, sorted by name; −1 is the metric name. */
-const scratch = { order: new Int32Array(64), out: new Uint8Array(1024), length: 0, bounds: new Map<string, Uint8Array>() }
+const scratch = { order: new Int32Array(64), bounds: new Map<string, DataView>() }
+const out = new ByteWriter(1024)
 
 export class SampleBytes {
   /** Sorted labels of the target: the names, and the whole pairs as they are stored. */
@@ -35,14 +37,17 @@ export class SampleBytes {
     this.#pairs = pairs.map((pair) => labelBytes(pair).slice())
   }
 
-  /** The label bytes of the series that the reader has read, as a view that is valid until the next call. Null if SampleLabels has to make them. */
-  of(reader: LineReader, type: MetricType): Uint8Array | null {
+  /**
+   * The label bytes of the series that the reader has read, which are valid until the next call. Null if SampleLabels has to make them.
+   * @param view of the reader's bytes.
+   */
+  of(reader: LineReader, view: DataView, type: MetricType): Uint8Array | null {
     const { bytes, labels, labelCount } = reader
     if (bytes[reader.nameStart - 1] === QUOTE || labelCount + this.#names.length >= limits.labelsPerSeriesMax) return null
     if (!sortNames(reader)) return null
     const names = this.#names
     const pairs = this.#pairs
-    scratch.length = 0
+    out.length = 0
     let t = 0
     for (let k = 0; k <= labelCount; k++) {
       const i = scratch.order[k]!
@@ -55,17 +60,17 @@ export class SampleBytes {
         const order = compareBytes(name, 0, name.length, source, from, to)
         if (order === 0) return null
         if (order > 0) break
-        putPair(pairs[t]!)
+        out.raw(pairs[t]!)
       }
       const valueFrom = own ? reader.nameStart : labels[i + 2]!
       const valueTo = own ? reader.nameEnd : labels[i + 3]!
       if (valueFrom === valueTo) continue // an empty label counts as missing
-      if (!putPart(source, from, to)) return null
+      if (!putPart(own ? metricNameView : view, from, to)) return null
       const bound = !own && type === 'histogram' ? isLe(bytes, from, to) : !own && type === 'summary' ? isQuantile(bytes, from, to) : false
-      if (bound ? !putBound(bytes, valueFrom, valueTo, type) : !putPart(bytes, valueFrom, valueTo)) return null
+      if (bound ? !putBound(bytes, valueFrom, valueTo, type) : !putPart(view, valueFrom, valueTo)) return null
     }
-    for (; t < names.length; t++) putPair(pairs[t]!)
-    return scratch.length > limits.labelBytesPerSeriesMax ? null : scratch.out.subarray(0, scratch.length)
+    for (; t < names.length; t++) out.raw(pairs[t]!)
+    return out.length > limits.labelBytesPerSeriesMax ? null : out.written()
   }
 }
 
@@ -115,49 +120,38 @@ function sortNames(reader: LineReader): boolean {
 }
 
 /** Appends a name or a value with its length. @returns false if it has an escape. */
-function putPart(source: Uint8Array, from: number, to: number): boolean {
-  const length = to - from
-  reserve(length + 5)
-  const out = scratch.out
-  let at = scratch.length
-  let rest = length
-  while (rest > shortMax) {
-    out[at++] = (rest & 0x7f) | 0x80
-    rest >>>= 7
+function putPart(source: DataView, from: number, to: number): boolean {
+  out.uvarint(to - from)
+  out.reserve(to - from)
+  const { view } = out
+  let at = out.length
+  let i = from
+  for (; i + 4 <= to; i += 4, at += 4) {
+    const word = source.getInt32(i, true)
+    // a backslash becomes a zero byte here, and subtracting one from each byte finds a zero byte
+    const others = word ^ (BACKSLASH * 0x01010101)
+    if (((others - 0x01010101) & ~others & (0x80808080 | 0)) !== 0) return false
+    view.setInt32(at, word, true)
   }
-  out[at++] = rest
-  for (let i = from; i < to; i++) {
-    const c = source[i]!
+  for (; i < to; i++) {
+    const c = source.getUint8(i)
     if (c === BACKSLASH) return false
-    out[at++] = c
+    view.setUint8(at++, c)
   }
-  scratch.length = at
+  out.length = at
   return true
 }
 
 /** Appends the bound of a bucket or a quantile, formatted as in OpenMetrics. */
 function putBound(bytes: Uint8Array, from: number, to: number, type: MetricType): boolean {
-  if (to - from > shortMax) return false
+  if (to - from > boundBytesMax) return false
   const text = latin1Text(bytes, from, to)
   let bound = scratch.bounds.get(text)
   if (bound === undefined) {
     if (/[^\x20-\x5b\x5d-\x7e]/.test(text)) return false
-    bound = utf8Bytes(normalBound(type, type === 'histogram' ? 'le' : 'quantile', text))
+    bound = viewOf(utf8Bytes(normalBound(type, type === 'histogram' ? 'le' : 'quantile', text)))
     if (scratch.bounds.size >= boundsMax) scratch.bounds.clear()
     scratch.bounds.set(text, bound)
   }
-  return putPart(bound, 0, bound.length)
-}
-
-function putPair(pair: Uint8Array): void {
-  reserve(pair.length)
-  scratch.out.set(pair, scratch.length)
-  scratch.length += pair.length
-}
-
-function reserve(more: number): void {
-  if (scratch.length + more <= scratch.out.length) return
-  const grown = new Uint8Array((scratch.length + more) * 2)
-  grown.set(scratch.out.subarray(0, scratch.length))
-  scratch.out = grown
+  return putPart(bound, 0, bound.byteLength)
 }

@@ -52,8 +52,8 @@ export class SampleLabels {
   }
 
   /** The result of `of` for the line that was read, as canonical label bytes; a view that is valid until the next call. Null: `of` has to be called. */
-  bytesOf(reader: LineReader, type: MetricType): Uint8Array | null {
-    return this.#bytes === null ? null : this.#bytes.of(reader, type)
+  bytesOf(reader: LineReader, view: DataView, type: MetricType): Uint8Array | null {
+    return this.#bytes === null ? null : this.#bytes.of(reader, view, type)
   }
 
   /** Whether rules or limits have to see every series. */

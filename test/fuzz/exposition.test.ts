@@ -135,7 +135,7 @@ it('labels straight from a line are those that strings would have given', () => 
       if (kind === entry.type) type = reader.type
       if (kind !== entry.series) continue
       const of = labels[rng.below(labels.length)]!
-      const bytes = of.bytesOf(reader, type)
+      const bytes = of.bytesOf(reader, new DataView(reader.bytes.buffer, reader.bytes.byteOffset), type)
       if (bytes === null) left++
       else {
         expect(Buffer.from(bytes).toString('latin1')).toBe(

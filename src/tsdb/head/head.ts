@@ -6,12 +6,13 @@
 //
 // A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are rarer: their open chunks are objects. The head knows neither logs nor
 // threads: shards apply batches in the order of the log, and the result depends only on the batches.
+import { viewOf } from '../../base/byte-ranges.ts'
 import { assert } from '../../base/assert.ts'
 import type { ByteWriter } from '../../base/bytes.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Histogram } from '../../model/histogram.ts'
-import { hashBytes, labelEnd } from '../../model/label-bytes.ts'
+import { hashRange, labelEnd } from '../../model/label-bytes.ts'
 import type { JsonBytes } from '../../model/json-bytes.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { SampleColumns } from '../../model/samples.ts'
@@ -94,6 +95,9 @@ export class Head {
   /** Open histogram chunks, by series. */
   readonly #histograms = new Map<number, OpenHistogramChunk>()
   readonly #pairScratch: number[] = []
+  /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
+  #labelBytes: Uint8Array = new Uint8Array(0)
+  #labelView = viewOf(this.#labelBytes)
   /** Called before a sample is added to an open histogram chunk. */
   readonly beforeHistogram = new Set<(series: number, open: OpenHistogramChunk) => void>()
 
@@ -107,17 +111,19 @@ export class Head {
 
   /** The series with these canonical label bytes. Creates it on this shard if it is new. */
   series(bytes: Uint8Array, from: number, to: number, shard: number, createdUs = 0): number {
-    const hash = hashBytes(bytes, from, to)
+    if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
+    const view = this.#labelView
+    const hash = hashRange(view, from, to, 0) >>> 0
     // Still has the pairs of the series before. New series come one target after the other, so that most of their pairs are the same
     const pairs = this.#pairScratch
     let n = 0
     for (let i = from; i < to; n++) {
       const end = labelEnd(bytes, i)
       if (n === pairs.length) pairs.push(this.pairs.intern(bytes, i, end))
-      else if (!this.pairs.isPair(pairs[n]!, bytes, i, end)) pairs[n] = this.pairs.intern(bytes, i, end)
+      else if (!this.pairs.isPair(pairs[n]!, view, i, end)) pairs[n] = this.pairs.intern(bytes, i, end)
       i = end
     }
-    pairs.length = n
+    if (pairs.length !== n) pairs.length = n
     const known = this.#table.find(hash, pairs, this.hashes, this.labelLists)
     if (known >= 0) return known
     return this.#create(hash, pairs, shard, createdUs)

@@ -7,6 +7,7 @@
 //
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
 import { assert } from '../../base/assert.ts'
+import { commonPrefix, viewOf } from '../../base/byte-ranges.ts'
 import { ByteReader, ByteWriter, utf8Text } from '../../base/bytes.ts'
 import type { JsonBytes } from '../../model/json-bytes.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
@@ -19,6 +20,7 @@ export class LabelPairs {
   /** All ids, used and free, are below this number. */
   count = 0
   #arena = new Uint8Array(firstCapacity * 8)
+  #view = viewOf(this.#arena)
   #used = 0
   /** Bytes of the arena that belong to removed pairs. */
   #dead = 0
@@ -47,7 +49,7 @@ export class LabelPairs {
     const mask = this.#table.length - 1
     let slot = hash & mask
     for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] === hash && this.isPair(entry - 1, bytes, from, to)) return entry - 1
+      if (this.#hashes[entry - 1] === hash && this.#has(entry - 1, bytes, from, to)) return entry - 1
     }
     return this.#add(hash, bytes, from, to)
   }
@@ -63,7 +65,7 @@ export class LabelPairs {
     const mask = this.#table.length - 1
     let slot = hash & mask
     for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] === hash && this.isPair(entry - 1, bytes, 0, bytes.length)) return entry - 1
+      if (this.#hashes[entry - 1] === hash && this.#has(entry - 1, bytes, 0, bytes.length)) return entry - 1
     }
     return -1
   }
@@ -176,7 +178,13 @@ export class LabelPairs {
   }
 
   /** Whether the pair has the bytes [from, to). False for a free id. */
-  isPair(pair: number, bytes: Uint8Array, from: number, to: number): boolean {
+  isPair(pair: number, view: DataView, from: number, to: number): boolean {
+    const length = to - from
+    return this.#lengths[pair] === length && commonPrefix(this.#view, this.#starts[pair]!, view, from, length) === length
+  }
+
+  /** Like `isPair`, for bytes without a view. */
+  #has(pair: number, bytes: Uint8Array, from: number, to: number): boolean {
     const start = this.#starts[pair]!
     if (this.#lengths[pair] !== to - from) return false
     const arena = this.#arena
@@ -191,6 +199,7 @@ export class LabelPairs {
       const grown = new Uint8Array(Math.max(this.#used + length, this.#arena.length * 2))
       grown.set(this.#arena.subarray(0, this.#used))
       this.#arena = grown
+      this.#view = viewOf(grown)
     }
     if (pair >= this.#hashes.length) {
       this.#starts = lengthen(this.#starts, pair * 2)
@@ -273,6 +282,7 @@ export class LabelPairs {
       used += length
     }
     this.#arena = arena
+    this.#view = viewOf(arena)
     this.#used = used
     this.#dead = 0
   }

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { labelBytes, placementHash } from '../../../src/model/label-bytes.ts'
+import { ByteWriter } from '../../../src/base/bytes.ts'
+import { encodeLabels, labelBytes, placementHash } from '../../../src/model/label-bytes.ts'
 import { labelsFromObject, type Labels } from '../../../src/model/labels.ts'
 import { compileMatchers } from '../../../src/model/matching.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
@@ -300,10 +301,15 @@ describe('head', () => {
   })
 
   it('places all series of a classic histogram on one shard', () => {
-    const hashes = ['0.1', '1', '+Inf'].map((le) => placementHash(labelBytes(labelsFromObject({ __name__: 'x_bucket', le, job: 'a' }))))
+    const placeOf = (labels) => {
+      const writer = new ByteWriter()
+      encodeLabels(labelsFromObject(labels), writer)
+      return placementHash(writer)
+    }
+    const hashes = ['0.1', '1', '+Inf'].map((le) => placeOf({ __name__: 'x_bucket', le, job: 'a' }))
     expect(new Set(hashes).size).toBe(1)
-    expect(placementHash(labelBytes(labelsFromObject({ __name__: 'x_bucket', job: 'a' })))).toBe(hashes[0])
-    expect(placementHash(labelBytes(labelsFromObject({ __name__: 'x_bucket', job: 'b' })))).not.toBe(hashes[0])
+    expect(placeOf({ __name__: 'x_bucket', job: 'a' })).toBe(hashes[0])
+    expect(placeOf({ __name__: 'x_bucket', job: 'b' })).not.toBe(hashes[0])
   })
 })
 
