@@ -41,6 +41,8 @@ export type Alert = {
   keepFiringSinceMs: number | null
   /** Taken over from series that another node wrote, while the samples of the alert could not be read: this node has not evaluated the alert itself. */
   isAssumed?: boolean
+  /** Of a pending alert: the resolved one that it replaced. If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it. */
+  replaced?: Alert | undefined
 }
 
 /** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */
@@ -53,6 +55,8 @@ export type AlertEvaluation = Readonly<{
   queryOffsetMs: number
   /** Whether each element of an incomplete answer would also be in the complete one (partial-data.ts). */
   isSureWhereSeen: boolean
+  /** Whether the rule may move to another node of a hive. */
+  isShared?: boolean
   /** 0 = none. */
   limit: number
   externalLabels: MapValue
@@ -111,7 +115,7 @@ export class AlertingRule {
         known.isAssumed = false
         known.value = alert.value
         known.annotations = alert.annotations
-      } else this.active.set(key, alert)
+      } else this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
     }
     const live: Alert[] = []
     for (const [key, alert] of this.active) {
@@ -122,6 +126,13 @@ export class AlertingRule {
       } else if (alert.isAssumed === true) {
         // no end is sent, because another rule may have the same alert: Alertmanagers end it by timeout
         this.active.delete(key)
+        continue
+      } else if (
+        alert.state === 'pending' &&
+        alert.replaced !== undefined &&
+        timeMs - alert.replaced.resolvedAtMs! <= resolvedRetentionMs
+      ) {
+        this.active.set(key, alert.replaced)
         continue
       } else if (!this.#isKeptFiring(alert, timeMs)) {
         if (alert.state === 'pending' || (alert.resolvedAtMs !== null && timeMs - alert.resolvedAtMs > resolvedRetentionMs)) {
@@ -140,7 +151,9 @@ export class AlertingRule {
       this.active.clear()
       throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${live.length} alerts`, { alert: this.options.name })
     }
-    return this.restored ? this.#samples(live) : noSamples
+    if (this.restored) return this.#samples(live)
+    // if the rule moves again before it is restored, the next node must know which alerts were sent, to send their ends
+    return evaluation.isShared === true ? firingSamples(live) : noSamples
   }
 
   /** Keeps pending and firing alerts as they are, in place of an evaluation. Returns the series that show them. */
@@ -178,6 +191,7 @@ export class AlertingRule {
     if (alert?.state !== 'pending' || alert.activeAtMs - firedMs > gapMsMax) return
     alert.state = 'firing'
     alert.firedAtMs = firedMs
+    alert.replaced = undefined
     alert.activeAtMs = Math.min(alert.activeAtMs, firedMs - this.options.forMs)
   }
 
@@ -187,6 +201,7 @@ export class AlertingRule {
     if (alert.state === 'pending' && isDue) {
       alert.state = 'firing'
       alert.firedAtMs = timeMs
+      alert.replaced = undefined
     } else if (alert.state === 'firing' && !isDue) {
       alert.state = 'pending'
       alert.firedAtMs = null
@@ -332,6 +347,12 @@ export class AlertingRule {
 
 function inTemplate(name: string, result: Expansion): Expansion {
   return result.kind === 'ok' ? result : { kind: 'failed', message: `error executing template ${name}: ${result.message}` }
+}
+
+function firingSamples(alerts: readonly Alert[]): RuleSamples {
+  const firing = alerts.filter(({ state }) => state === 'firing')
+  const labels = firing.map((alert) => overrideLabels(alert.labels, [metricNameLabel, 'ALERTS', 'alertstate', alert.state]))
+  return { labels, values: new Float64Array(labels.length).fill(1), histograms: null }
 }
 
 const noSamples: RuleSamples = { labels: [], values: new Float64Array(0), histograms: null }

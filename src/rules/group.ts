@@ -316,6 +316,7 @@ export class GroupState {
       timeMs: slotMs,
       queryOffsetMs: this.#queryOffsetMs(),
       isSureWhereSeen,
+      isShared: this.#environment.isMoving !== undefined,
       limit: this.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,

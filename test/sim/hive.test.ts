@@ -73,6 +73,8 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
       { kind: 'a stream has no leader', shard: 3, atMs: 46_116, forMs: 13_824 },
     ],
   },
+  'the end of an alert was not sent again, because the alert was pending for a moment': { seed: 9201599 },
+  'nobody told the end of an alert that had fired on a node which had the rule only for a moment': { seed: 9201601 },
   'a copy that was made of a lost log replaced the whole ones': {
     seed: 7000475,
     faults: [
