@@ -241,6 +241,23 @@ it('refuses equal label sets and too many alerts', async () => {
   expect(limited.active.size).toBe(0)
 })
 
+it('in a hive, writes ALERTS of firing alerts even before that, for the node that may have the rule next', async () => {
+  const rule = alert({ forMs: minute }, false)
+  const written = async (timeMs) => (await rule.evaluate(down, evaluation(timeMs, { isShared: true }))).labels.map(printSeries)
+  expect(await written(0)).toEqual([])
+  expect(await written(minute)).toEqual(['ALERTS{alertname="Down", alertstate="firing", job="a"}'])
+})
+
+it('sends the end of an alert again after it was pending once more', async () => {
+  const rule = alert({ forMs: minute })
+  const sent = []
+  for (const [i, vector] of [down, down, nothing, down, nothing].entries()) {
+    await rule.evaluate(vector, evaluation(i * minute))
+    sent.push(rule.takeUnsent(i * minute, 1_000, minute).map(({ state, resolvedAtMs }) => `${state} ${resolvedAtMs}`))
+  }
+  expect(sent).toEqual([[], ['firing null'], ['inactive 120000'], [], ['inactive 120000']])
+})
+
 it('sends firing alerts again after the delay and resolved ones at once', async () => {
   const rule = alert()
   await rule.evaluate(down, evaluation(0))
