@@ -195,7 +195,9 @@ export class LogAppender implements Appender {
     const addHistogram = (place: number): void => this.#addHistogram(histograms[place]!, pending)
     // a long append becomes several records: the older samples of a series have to be in the earlier ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (place) => histograms[place]!.handle)
-    for (let i = 0; i < length;) {
+    const isPlain = times === null && order === null && startTimes === null
+    if (isPlain) this.#splitPlain(batch, pending)
+    for (let i = isPlain ? length : 0; i < length;) {
       const handle = handles[i]!
       // remote write sends many samples of one series after each other
       let end = i + 1
@@ -217,6 +219,21 @@ export class LogAppender implements Appender {
       const outbox = outboxes[handle & mask]!
       this.#part(outbox, pending)
       outbox.builder.addExemplar({ ref: handle >>> bits, ...exemplar })
+    }
+  }
+
+  /** The usual scrape: floats with one time, each of another series. A loop of its own takes a seventh less time. */
+  #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
+    const outboxes = this.#outboxes
+    const mask = this.#options.shards - 1
+    const bits = this.#shardBits
+    for (let i = 0; i < length; i++) {
+      const handle = handles[i]!
+      const outbox = outboxes[handle & mask]!
+      if (outbox.owner !== pending) this.#part(outbox, pending)
+      const { builder } = outbox
+      builder.add(handle >>> bits, timeMs, values[i]!)
+      if ((builder.length & 0x3fff) === 0 && builder.byteLength > this.#sealBytes) this.#seal(outbox)
     }
   }
 
