@@ -187,17 +187,28 @@ export class LogAppender implements Appender {
   }
 
   #split(batch: SampleBatch, pending: PendingAppend): void {
+    const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
+    if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0) this.#splitPlain(batch, pending)
+    else this.#splitRuns(batch, startTimes, pending)
+    pending.appended += batch.length
+    this.exemplarsAppended += batch.exemplars?.length ?? 0
+    for (const { handle, ...exemplar } of batch.exemplars ?? []) {
+      const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
+      this.#part(outbox, pending)
+      outbox.builder.addExemplar({ ref: handle >>> this.#shardBits, ...exemplar })
+    }
+  }
+
+  /** Floats and histograms in any order, with their own times and start times. */
+  #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
     const outboxes = this.#outboxes
     const mask = this.#options.shards - 1
     const bits = this.#shardBits
     const { handles, times, timeMs, length, histograms = [] } = batch
-    const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
     const addHistogram = (place: number): void => this.#addHistogram(histograms[place]!, pending)
     // a long append becomes several records: the older samples of a series have to be in the earlier ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (place) => histograms[place]!.handle)
-    const isPlain = times === null && order === null && startTimes === null
-    if (isPlain) this.#splitPlain(batch, pending)
-    for (let i = isPlain ? length : 0; i < length;) {
+    for (let i = 0; i < length;) {
       const handle = handles[i]!
       // remote write sends many samples of one series after each other
       let end = i + 1
@@ -212,14 +223,7 @@ export class LogAppender implements Appender {
       if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sealBytes) this.#seal(outbox)
       i = end
     }
-    pending.appended += length
     order?.rest(addHistogram)
-    this.exemplarsAppended += batch.exemplars?.length ?? 0
-    for (const { handle, ...exemplar } of batch.exemplars ?? []) {
-      const outbox = outboxes[handle & mask]!
-      this.#part(outbox, pending)
-      outbox.builder.addExemplar({ ref: handle >>> bits, ...exemplar })
-    }
   }
 
   /** The usual scrape: floats with one time, each of another series. A loop of its own takes a seventh less time. */

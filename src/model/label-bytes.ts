@@ -46,7 +46,7 @@ export function hashBytes(bytes: Uint8Array, start: number, end: number, seed = 
   return finishHash(h, k, end - start) >>> 0
 }
 
-/** The bits of `hashBytes` as a signed number, for which V8 makes no object. Twice as fast, for callers that have a view. */
+/** The bits of `hashBytes` as a signed number, for which V8 makes no object. Faster, for callers that have a view. */
 export function hashRange(view: DataView, start: number, end: number, seed: number): number {
   let h = seed | 0
   let i = start
