@@ -13,12 +13,13 @@ import { AlertingRule, type AlertEvaluation } from './alerting-rule.ts'
 import { ruleBatches } from './dependencies.ts'
 import type { Expression } from './expression.ts'
 import { readExpression } from './expression.ts'
+import { endLeftSeries } from './left-series.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
 import type { QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
 import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { recordSamples } from './recording-rule.ts'
-import { lastWrittenMs, restoreEnded, restoreRule } from './restore.ts'
+import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import { mergePairs } from '../model/label-changes.ts'
 import type { RuleSamples } from './samples.ts'
@@ -89,6 +90,8 @@ type Rule = {
   lackedMs: number
   /** Whether the alerts that another node left could not all be read, so that this is tried again. */
   lacksAlerts: boolean
+  /** Whether another node may have left series of this rule that have yet to be ended. */
+  hasLeftSeries: boolean
   written: WrittenSeriesSet
   health: RuleHealth
   lastError: string
@@ -127,6 +130,7 @@ function openRules(
       metadata: null,
       lackedMs: -Infinity,
       lacksAlerts: false,
+      hasLeftSeries: false,
       written: new WrittenSeriesSet(),
       health: 'unknown',
       lastError: '',
@@ -202,6 +206,7 @@ export class GroupState {
       metrics.groupSamples.labels(this.key).set(samples)
       await this.#writeStale(slotMs)
       for (const rule of this.#rules) if (rule.lacksAlerts) await this.#restoreEnded(rule, nowMs()).catch(() => {})
+      for (const rule of this.#rules) if (rule.hasLeftSeries) await this.#endLeftSeries(rule, slotMs).catch(() => {})
     }
     this.#evaluationMs = monotonicMs() - started
     this.#lastEvaluationMs = startMs
@@ -404,6 +409,7 @@ export class GroupState {
     const startMs = nowMs()
     for (const rule of this.#rules) {
       const { alerting } = rule
+      rule.hasLeftSeries = isMoving !== undefined
       if (alerting === null) continue
       try {
         await restoreRule(alerting, startMs, flags, selectLast, this.#abort.signal)
@@ -421,6 +427,25 @@ export class GroupState {
     const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial: timeMs - rule.lackedMs <= 2 * intervalMs }
     rule.lacksAlerts = true
     rule.lacksAlerts = !(await restoreEnded(rule.alerting!, evaluation, rule.query, this.#environment.selectLast))
+  }
+
+  /** Does nothing until the rule, and all rules that may write the same series, have had a complete result. Rejects as the storage does. */
+  async #endLeftSeries(rule: Rule, slotMs: number): Promise<void> {
+    const { intervalMs } = this
+    const { alerting, options, labels } = rule
+    const alike = this.#rules.filter((one) => one.options.name === options.name)
+    if (this.#stopped || alike.some((one) => one.health !== 'ok' || one.lacksAlerts || slotMs - one.lackedMs <= 2 * intervalMs)) return
+    const { selectLast: select, appender, isMoving } = this.#environment
+    const isWritten = (key: string): boolean => alike.some(({ written }) => written.has(key))
+    const evaluation = { sampleMs: slotMs - this.#queryOffsetMs(), intervalMs, isWritten, select, appender, signal: this.#abort.signal }
+    const selections =
+      alerting === null
+        ? [recordedMatchers(options.name, labels)]
+        : ['ALERTS', 'ALERTS_FOR_STATE'].map((name) => alertMatchers(name, alerting))
+    // the previous node goes on writing for a moment
+    let isDone = isMoving?.(this.options) !== true
+    for (const matchers of selections) if (!(await endLeftSeries(matchers, evaluation))) isDone = false
+    rule.hasLeftSeries = !isDone
   }
 
   /** Starts no further rule. A rule that is running completes. */

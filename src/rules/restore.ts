@@ -34,13 +34,20 @@ export function forStateMatchers(rule: AlertingRule): Matcher[] {
   return alertMatchers('ALERTS_FOR_STATE', rule)
 }
 
-function alertMatchers(metric: string, { options, labels }: AlertingRule): Matcher[] {
+export function alertMatchers(metric: string, { options, labels }: AlertingRule): Matcher[] {
   const matchers = [equals(metricNameLabel, metric), equals('alertname', options.name)]
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
     const value = labels[i + 1]!
     if (name !== 'alertname' && !metadataLabels.has(name) && !value.includes('{{')) matchers.push(equals(name, value))
   }
+  return matchers
+}
+
+/** Selects all series that one recording rule may have written. */
+export function recordedMatchers(name: string, labels: RulePairs): Matcher[] {
+  const matchers = [equals(metricNameLabel, name)]
+  for (let i = 0; i < labels.length; i += 2) matchers.push(equals(labels[i]!, labels[i + 1]!))
   return matchers
 }
 
@@ -142,9 +149,7 @@ export async function lastWrittenMs(
 ): Promise<number | null> {
   let last = Infinity
   for (const { name, labels } of rules) {
-    const matchers = [equals(metricNameLabel, name)]
-    for (let i = 0; i < labels.length; i += 2) matchers.push(equals(labels[i]!, labels[i + 1]!))
-    const { times, values, lacks } = await select(matchers, range.sinceMs, range.untilMs, signal)
+    const { times, values, lacks } = await select(recordedMatchers(name, labels), range.sinceMs, range.untilMs, signal)
     if (times.length === 0 && lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
     times.forEach((timeMs, i) => {

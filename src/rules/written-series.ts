@@ -33,6 +33,11 @@ export class WrittenSeriesSet {
     return all
   }
 
+  /** @param key the labelsKey of a series. */
+  has(key: string): boolean {
+    return this.#series.has(key)
+  }
+
   get size(): number {
     return this.#series.size
   }

@@ -7,6 +7,8 @@ import { Exporter } from '../support/exporter.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
 const jobs = 12
+/** Five series of each target: so many that every node lacks some, however their labels hash. */
+const ofTargets = 'count({__name__=~"up|scrape_.+"})'
 
 describe.skipIf(natsMissing)('hive', () => {
   const homes: ServerHome[] = []
@@ -56,19 +58,23 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
     const isTold = (name: string): boolean => notes.told.some((one) => one.name === name)
     await until('the hive has settled', async () => (await first.api<{ settled: boolean }>('cluster')).settled, 60_000, 200)
     await until('the first outage is told', () => isTold('down0'), 20_000)
-    await until('all targets are seen', async () => (await first.value('count(up)')) === jobs, 20_000)
+    await until('all targets are seen', async () => (await first.value(ofTargets)) === 5 * jobs, 20_000)
+    // they fire until the first scrape, and would rightly go on firing
+    const gone = 'ALERTS{alertname=~"gone.*"}'
+    const haveEnded = async (): Promise<boolean> => (await first.value(`count(${gone} or count_over_time(${gone}[3s]))`)) === null
+    await until('alerts of missing series have ended', haveEnded, 30_000)
     const killedMs = Date.now()
     await Promise.all(nodes.slice(1).map((node) => node.stop('SIGKILL')))
 
     const ask = async (more: string): Promise<{ status: number; count: number; warnings: string[] }> => {
-      const response = await fetch(`${first.url}/api/v1/query?query=count(count_over_time(up[1m]))${more}`)
+      const response = await fetch(`${first.url}/api/v1/query?query=${encodeURIComponent(ofTargets)}${more}`)
       const { data, warnings = [] } = (await response.json()) as { data?: { result: { value: [number, string] }[] }; warnings?: string[] }
       return { status: response.status, count: Number(data?.result[0]?.value[1] ?? 0), warnings }
     }
     // from the first moment on
     const { status, count, warnings } = await ask('')
     expect(status).toBe(200)
-    expect(count).toBeLessThan(jobs)
+    expect(count).toBeLessThan(5 * jobs)
     expect(warnings.join()).toMatch(
       /^partial response: the series of [1-7] of 8 shards are missing, because no node that has them answers$/,
     )

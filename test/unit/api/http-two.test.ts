@@ -88,7 +88,9 @@ it('HTTP/2 without TLS is refused where it is not wanted, and so is half of it',
     expect(client.got()).toMatch(/^HTTP\/1\.1 400 Bad Request/)
   }
   // a connection keeps the version that it began with
-  const late = silentClient(server.url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n', preface)
+  const late = silentClient(server.url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n')
+  await vi.waitFor(() => expect(late.got()).toContain('1.1 200'))
+  late.socket.write(preface)
   await late.closed
   expect(late.got()).toMatch(/^HTTP\/1\.1 200 [^]*HTTP\/1\.1 400 Bad Request/)
 }) // prettier-ignore

@@ -1,0 +1,142 @@
+// A rule group moves from node to node. All nodes read and write one storage.
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { labelsFromObject, labelsToObject, printSeries } from '../../../src/model/labels.ts'
+import { staleNaN } from '../../../src/model/staleness.ts'
+import { allFeatures } from '../../../src/promql/parse.ts'
+import { EvaluationPlaces, GroupState, ruleSettings } from '../../../src/rules/group.ts'
+import { defaultRuleFlags } from '../../../src/rules/options.ts'
+import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
+import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+
+const intervalMs = 10_000
+const alert = (expr, forMs = 0) => ({ kind: 'alert', name: 'Down', expr, forMs, keepFiringForMs: 0, labels: [], annotations: [] })
+
+/** @param holds whether an expression has a result in a slot. Slots are counted from 0. */
+function hive(rules, holds) {
+  /** The last sample of each series. */
+  const stored = new Map()
+  const store = (labels, timeMs, value) => stored.set(printSeries(labels), { labels, timeMs, value })
+  const appender = new RecordingAppender()
+  const append = appender.append.bind(appender)
+  appender.append = (batch) => {
+    batch.handles.forEach((handle, i) => store(appender.open_.get(handle), batch.timeMs, batch.values[i]))
+    return append(batch)
+  }
+  const away = { samples: false, alerts: false }
+  const lacksIf = (isAway) => (isAway ? { lacks: ['partial response'] } : {})
+  const move = { isUnderWay: false }
+  let slot = 0
+  let sent = []
+  const environment = {
+    query: async (expr, timeMs) => ({
+      ...(!away.samples && holds(timeMs / intervalMs, expr) ? vectorOf([{ job: expr }, 0]) : vectorOf()),
+      ...lacksIf(away.samples),
+    }),
+    async selectLast(matchers) {
+      const matches = ({ labels }) => matchers.every(({ name, value }) => labelsToObject(labels)[name] === value)
+      const found = away.alerts ? [] : [...stored.values()].filter(matches)
+      const column = (name) => Float64Array.from(found, (one) => (Number.isNaN(one[name]) ? staleNaN : one[name]))
+      return { labels: found.map(({ labels }) => labels), times: column('timeMs'), values: column('value'), ...lacksIf(away.alerts) }
+    },
+    appender,
+    notify: (_, alerts) => sent.push(...alerts.map(({ state }) => state)),
+    nowMs: () => slot * intervalMs,
+    monotonicMs: () => slot * intervalMs,
+    logger: silentLogger,
+    metrics: new RuleMetrics(new MetricsRegistry()),
+    flags: defaultRuleFlags,
+    features: allFeatures,
+    settings: ruleSettings([], 0),
+    isMoving: () => move.isUnderWay,
+    places: new EvaluationPlaces(0),
+  }
+  const options = { name: 'g', file: 'rules.yml', intervalMs, queryOffsetMs: null, limit: 0, labels: [], rules }
+  let group
+  /** The node that has the group evaluates more slots. @returns the states of the alerts that it sent. */
+  async function goOn(slots) {
+    sent = []
+    for (let i = 0; i < slots; i++, slot++) {
+      await group.evaluate(slot * intervalMs)
+      if (group.shouldRestore && i === 1) await group.restore()
+    }
+    return sent
+  }
+  /** @param back how many slots of the previous node this one evaluates again. */
+  function takeOver(slots, back = 0) {
+    slot -= back
+    group = new GroupState(options, intervalMs, true, environment)
+    return goOn(slots)
+  }
+  const markers = () => appender.take().filter((line) => line.endsWith(' stale')).sort() // prettier-ignore
+  return { takeOver, goOn, markers, away, move, store }
+}
+
+it('an alert that ended during a move does not fire again on a later node that lacks samples', async () => {
+  const { takeOver, away } = hive([alert('a')], (slot) => slot < 4)
+  expect(await takeOver(4)).toEqual(['firing'])
+  expect(await takeOver(4)).toEqual(['inactive'])
+  away.samples = true
+  expect(await takeOver(4)).toEqual([])
+  // a node that can read everything still repeats the end
+  away.samples = false
+  expect(await takeOver(4)).toEqual(['inactive'])
+})
+
+it('series that ended during a move get their markers in the slot after their last sample', async () => {
+  const recorded = (expr) => ({ kind: 'record', name: 'r', expr, labels: [] })
+  const rules = [alert('a'), alert('b', 3_600_000), alert('stays'), recorded('a'), recorded('stays')]
+  const { takeOver, markers, store } = hive(rules, (slot, expr) => slot < 4 || expr === 'stays')
+  await takeOver(4)
+  // written by another group, or received from another server
+  store(labelsFromObject({ __name__: 'r', job: 'other' }), 31_234, 1)
+  await takeOver(6)
+  expect(markers()).toEqual([
+    '40000 ALERTS_FOR_STATE{alertname="Down", job="a"} stale',
+    '40000 ALERTS_FOR_STATE{alertname="Down", job="b"} stale',
+    '40000 ALERTS{alertname="Down", alertstate="firing", job="a"} stale',
+    '40000 ALERTS{alertname="Down", alertstate="pending", job="b"} stale',
+    '40000 r{job="a"} stale',
+  ])
+})
+
+it('so do series that only the previous node has seen, because a scrape came late', async () => {
+  let isLate = true
+  const { takeOver, markers } = hive([alert('a')], () => isLate)
+  await takeOver(8)
+  isLate = false
+  await takeOver(8, 6)
+  expect(markers().map((line) => line.split('{')[0])).toEqual(['80000 ALERTS_FOR_STATE', '80000 ALERTS'])
+})
+
+it('and series that it writes while both nodes have the group', async () => {
+  const { takeOver, goOn, markers, move, store } = hive([alert('a')], () => false)
+  move.isUnderWay = true
+  await takeOver(4)
+  store(labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', alertstate: 'firing', job: 'a' }), 30_000, 1)
+  move.isUnderWay = false
+  await goOn(1)
+  expect(markers()).toEqual(['40000 ALERTS{alertname="Down", alertstate="firing", job="a"} stale'])
+})
+
+it('no series ends while samples cannot be read', async () => {
+  const { takeOver, goOn, markers, away } = hive([alert('a', 3_600_000)], (slot) => slot < 4)
+  await takeOver(4)
+  away.samples = true
+  await takeOver(6)
+  expect(markers()).toEqual([])
+  away.samples = false
+  await goOn(4)
+  expect(markers()).toHaveLength(2)
+})
+
+it('the end of an alert is sent as soon as the series of alerts can be read', async () => {
+  const { takeOver, goOn, markers, away } = hive([alert('a')], (slot) => slot < 4)
+  await takeOver(4)
+  away.alerts = true
+  expect([await takeOver(6), markers()]).toEqual([[], []])
+  away.alerts = false
+  expect(await goOn(2)).toEqual(['inactive'])
+  expect(markers()).toHaveLength(2)
+})
