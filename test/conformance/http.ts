@@ -139,7 +139,7 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     })
 
     it('ends with QUERY_TIMEOUT where nobody answers in time', async () => {
-      await expect(ask(() => null, { timeoutMs: 50 })).rejects.toMatchObject({
+      await expect(ask(() => null, { timeoutMs: 500 })).rejects.toMatchObject({
         code: 'QUERY_TIMEOUT',
         message: expect.stringMatching(/^Get "https?:\/\/[^"]+\/metrics": context deadline exceeded$/) as string,
       })

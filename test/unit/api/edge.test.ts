@@ -8,6 +8,7 @@ import { notices } from '../../../src/api/prometheus/notifications.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { startRig, withRig } from '../../support/fake-api-backend.ts'
+import { untilDelivered } from '../../support/loopback.ts'
 
 /** Without fetch's own ideas of headers and decompression. */
 function raw(
@@ -185,13 +186,13 @@ describe('clients', () => {
     }))
 
   const talk = async (api: Api, parts: readonly string[]): Promise<string> => {
-    const socket = connect(Number(api.addresses[0]!.split(':')[1]), '127.0.0.1')
+    const socket = connect(Number(api.addresses[0]!.split(':')[1]), '127.0.0.1').setNoDelay()
     let text = ''
     socket.on('data', (part) => (text += part.toString())).on('error', () => {})
     const closed = new Promise((resolve) => socket.on('close', resolve))
     for (const part of parts) {
       socket.write(part)
-      await new Promise((resolve) => setTimeout(resolve, 20))
+      await untilDelivered()
     }
     await closed
     return text
@@ -317,7 +318,7 @@ describe('request metrics', () => {
       await fetch(`${url}/api/v1/query?query=up&time=x`)
       backend.failWith = new PromhiveError('QUERY_TIMEOUT', 'slow')
       await fetch(`${url}/api/v1/query?query=up`)
-      await new Promise((resolve) => setTimeout(resolve, 20))
+      await untilDelivered()
       const text = await (await fetch(`${url}/metrics`)).text()
       const lines = text.split('\n')
       for (const line of [

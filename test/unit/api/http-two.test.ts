@@ -8,6 +8,7 @@ import type { ApiRequest } from '../../../src/api/edge/routes.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
+import { untilDelivered } from '../../support/loopback.ts'
 
 const readTimeoutMs = 300_000
 
@@ -57,7 +58,7 @@ function silentClient(url: string, ...parts: readonly (string | readonly number[
   const sent = (async () => {
     for (const part of parts) {
       socket.write(typeof part === 'string' ? part : Buffer.from(part))
-      await new Promise((resolve) => setTimeout(resolve, 5))
+      await untilDelivered()
     }
   })()
   return { socket, sent, got: () => got, closed: once(socket, 'close') }
@@ -123,8 +124,8 @@ it('a request must arrive in time; its answer may take as long as the client is 
   await deaf.sent
   for (let i = 0; i < 50; i++) {
     await server.clock.advance(10_000)
-    // what clients answer to pings comes in real time
-    await new Promise((resolve) => setTimeout(resolve, 3))
+    // clients answer pings meanwhile
+    await untilDelivered()
   }
   expect(await half.ended).toContain('NGHTTP2_ENHANCE_YOUR_CALM')
   await deaf.closed
@@ -139,7 +140,7 @@ it('when the server stops, requests under way are answered and others are not ta
   server.page.handler = () => answer.promise
   const { made, ask } = server.session()
   const { ended } = ask()
-  await new Promise((resolve) => setTimeout(resolve, 20))
+  await untilDelivered()
   const closed = server.api.close()
   await vi.waitFor(() => expect(made.closed || made.destroyed).toBe(true))
   expect(await ask().ended).toContain('GOAWAY')

@@ -6,6 +6,7 @@ import { readProtobufEntries } from '../../../protocols/exposition/protobuf.ts'
 import { unsnappy } from '../../../protocols/remote/snappy.ts'
 import { Registry } from '../../../src/library/client.ts'
 import { fastifyMetrics, metricsHandler, Pusher, RemoteWriter, requestMetrics, startExporter } from '../../../src/library/exporter.ts'
+import { untilDelivered } from '../../support/loopback.ts'
 
 const closing: (() => unknown)[] = []
 afterEach(async () => {
@@ -72,7 +73,7 @@ describe('the handler', () => {
     const registry = failing(filled())
     for (const onFailure of ['continue', 'fail'] as const)
       await (await fetch(await serve(metricsHandler(registry, { registry, onFailure })))).text()
-    await new Promise((resolve) => setTimeout(resolve, 20))
+    await untilDelivered()
     const { body } = await registry.expose()
     const lines = new TextDecoder()
       .decode(body)

@@ -35,7 +35,7 @@ function client(options: Partial<HttpClientOptions> = {}, environment: Record<st
   return made
 }
 const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpAnswer> =>
-  from.request({ method: 'GET', url, timeoutMs: 3000, bodyBytesMax: 0, ...request })
+  from.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 0, ...request })
 const text = (answer: HttpAnswer): string => Buffer.from(answer.body).toString()
 
 const noTls: TlsOptions = {
@@ -443,13 +443,13 @@ describe('connections', () => {
       await expect(get(asking, `http://127.0.0.1:${port}/slow`, { timeoutMs })).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' })
       return performance.now() - startMs
     }
-    const times = [400, 100, 250, 101].map((timeoutMs) => over(timeoutMs))
-    expect(text(await get(asking, `http://127.0.0.1:${port}/quick`, { timeoutMs: 50 }))).toBe('here')
+    const times = [900, 600, 750, 601].map((timeoutMs) => over(timeoutMs))
+    expect(text(await get(asking, `http://127.0.0.1:${port}/quick`, { timeoutMs: 550 }))).toBe('here')
     const [last, first, middle, second] = await Promise.all(times)
-    expect(first).toBeGreaterThanOrEqual(100)
+    expect(first).toBeGreaterThanOrEqual(600)
     expect(second).toBeGreaterThanOrEqual(first!)
-    expect(middle).toBeGreaterThanOrEqual(250)
-    expect(last).toBeGreaterThanOrEqual(400)
+    expect(middle).toBeGreaterThanOrEqual(750)
+    expect(last).toBeGreaterThanOrEqual(900)
     // one that ended in time leaves a timer that must not hold up, or bring forward, those that come later
     expect((await over(150)) - last!).toBeGreaterThanOrEqual(150)
   })

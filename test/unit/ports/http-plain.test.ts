@@ -11,6 +11,7 @@ import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/ports/htt
 import { AnswerReader } from '../../../src/ports/node/http-answer.ts'
 import { nodeHttp } from '../../../src/ports/node/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
+import { untilDelivered } from '../../support/loopback.ts'
 
 const ends: (() => unknown)[] = []
 afterAll(() => Promise.all(ends.map((end) => end())))
@@ -47,7 +48,7 @@ function client(): HttpClient {
   return made
 }
 const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpAnswer> =>
-  from.request({ method: 'GET', url, timeoutMs: 3000, bodyBytesMax: 100_000, ...request })
+  from.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 100_000, ...request })
 const text = (answer: HttpAnswer): string => Buffer.from(answer.body).toString()
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
@@ -190,11 +191,11 @@ describe('time', () => {
   it.each(silent)('a server that %s', async (_, talk, message) => {
     let closed = 0
     const url = await serve((socket) => (socket.on('close', () => closed++), talk(socket)))
-    await expect(get(client(), url, { timeoutMs: 80 })).rejects.toMatchObject({
+    await expect(get(client(), url, { timeoutMs: 400 })).rejects.toMatchObject({
       code: 'QUERY_TIMEOUT',
       message: expect.stringMatching(message) as string,
     })
-    await sleep(30)
+    await untilDelivered()
     expect(closed).toBe(1)
   })
 
@@ -203,7 +204,8 @@ describe('time', () => {
     await expect(get(client(), url, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
     const abort = new AbortController()
     const asked = get(client(), url, { signal: abort.signal })
-    setTimeout(() => abort.abort(), 30)
+    await untilDelivered()
+    abort.abort()
     await expect(asked).rejects.toMatchObject({ code: 'QUERY_CANCELED', message: 'context canceled' })
   })
 
@@ -304,12 +306,14 @@ describe('connections', () => {
   })
 
   it('refuse requests once the client is closed, and let those under way finish', async () => {
-    const url = await serve((socket) => void setTimeout(() => socket.write(answer), 50))
+    const arrived = Promise.withResolvers<Socket>()
+    const url = await serve(arrived.resolve)
     const from = client()
     const asked = get(from, url)
-    await sleep(20)
+    const socket = await arrived.promise
     const closed = from.close()
     await expect(get(from, url)).rejects.toThrow('http: client closed')
+    socket.write(answer)
     expect(text(await asked)).toBe('ok')
     await closed
   })

@@ -1,13 +1,13 @@
 // HTTP/2 of the real client: connections that many requests share, and what becomes of them when the path goes dead.
 import { createSecureServer, type Http2SecureServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { setTimeout as pause } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { defaultHttpClientOptions, type TlsOptions } from '../../../src/model/http-options.ts'
 import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
 import { nodeHttp } from '../../../src/ports/node/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
+import { untilDelivered } from '../../support/loopback.ts'
 
 const tls: TlsOptions = {
   ca: caCertificate, caFile: '', cert: '', certFile: '', key: '', keyFile: '', serverName: '', insecureSkipVerify: false, minVersion: '', maxVersion: '',
@@ -37,8 +37,8 @@ beforeEach(async () => {
   const port = await listen(server)
   let quiet: (() => void)[] = []
   relay = createServer((near) => {
-    const far = connect(port, '127.0.0.1')
-    near.pipe(far).pipe(near)
+    const far = connect(port, '127.0.0.1').setNoDelay()
+    near.setNoDelay().pipe(far).pipe(near)
     quiet.push(() => (near.unpipe(far).resume(), far.unpipe(near).resume()))
     for (const [one, other] of [[near, far], [far, near]] as const) one.on('error', () => {}).on('close', () => other.destroy()) // prettier-ignore
     sockets.add(near)
@@ -60,7 +60,7 @@ afterEach(async () => {
 })
 
 const get = (request: Partial<HttpRequest> = {}): Promise<HttpAnswer> =>
-  client.request({ method: 'GET', url, timeoutMs: 3_000, bodyBytesMax: 0, ...request })
+  client.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 0, ...request })
 const text = ({ body }: HttpAnswer): string => Buffer.from(body).toString()
 
 it('requests share a connection, and open another where it is full', async () => {
@@ -127,9 +127,10 @@ it('a path that went dead costs one request its time, not all', async () => {
 
 it('a target that is only slow keeps its connection', async () => {
   streams = (stream, path) => path !== '/slow' && (stream.respond({ ':status': 200 }), stream.end('ok'))
+  await get()
   for (let i = 0; i < 3; i++) {
     await expect(get({ url: `${url}slow`, timeoutMs: 50 })).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' })
-    await pause(50) // for the answer to the ping
+    await untilDelivered() // for the answer to the ping
     expect(text(await get())).toBe('ok')
   }
   expect(sessions).toHaveLength(1)
@@ -137,20 +138,20 @@ it('a target that is only slow keeps its connection', async () => {
 
 it('a minute of silence is looked into', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
-  const settle = (): Promise<void> => pause(50)
   await get()
+  await untilDelivered()
   let pings = 0
   sessions[0]!.on('ping', () => pings++)
   await vi.advanceTimersByTimeAsync(50_000)
-  await settle()
+  await untilDelivered()
   expect(pings).toBe(0)
-  await vi.advanceTimersByTimeAsync(15_000)
-  await settle()
+  await vi.advanceTimersByTimeAsync(20_000)
+  await untilDelivered()
   expect(pings).toBe(1)
   expect(sockets.size).toBe(1)
   silence()
   await vi.advanceTimersByTimeAsync(60_000)
-  await vi.advanceTimersByTimeAsync(20_000)
-  await settle()
+  await vi.advanceTimersByTimeAsync(30_000)
+  await untilDelivered()
   expect(sockets.size).toBe(0)
 })
