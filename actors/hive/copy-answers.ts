@@ -8,7 +8,7 @@ import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Operation } from '../storage-shard/operations.ts'
 import type { StorageWorkers } from '../storage-shard/workers.ts'
-import type { Asked, OwnCopies } from './hive-holders.ts'
+import { settledMs, type Asked, type OwnCopies } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardCopies } from './shard-copies.ts'
 
@@ -78,7 +78,8 @@ export class CopyAnswers implements OwnCopies {
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: the servers have lost its log`, { shard })
         const end = log.end(shard)
         const isBehind = !isPatient && end - received[i]! > behindMax
-        const offset = Math.max(offsets[i]!, isLookedUp && !isCutOff ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
+        const needsEnd = isLookedUp || (!isPatient && this.#mayLack(shard))
+        const offset = Math.max(offsets[i]!, needsEnd && !isCutOff ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
         await this.#untilApplied(shard, offset, isPatient && !isCutOff ? patientWaitMs : appliedWaitMs)
       }),
     )
@@ -120,6 +121,17 @@ export class CopyAnswers implements OwnCopies {
       heardMs: clock.nowMs() - this.quietMs,
       table: table.revision > revision ? encodeTable(table) : null,
     }
+  }
+
+  /**
+   * Whether a copy may lack records that another node acknowledged while it stood in for this one. That is so until the servers confirm the end of this
+   * shard's log: after a split, they answer for some logs long before others. A node that is cut off together with its server still hears its own beats.
+   */
+  #mayLack(shard: number): boolean {
+    const { membership, hiveLog, clock } = this.#parts
+    // a pause of the logs alone is normal where little is written, and a pause of beats alone means that another node was away
+    const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
+    return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
   /** The end of a shard's log. If the servers do not answer, throws if another node could answer, else returns 0. */

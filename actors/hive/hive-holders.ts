@@ -12,6 +12,7 @@ import type { Gaps } from '../storage-shard/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/operations.ts'
 import { silentMs as silentAfterMs } from '../membership/liveness.ts'
 import { firstOf, type Membership } from '../membership/membership.ts'
+import { quietMsMax } from './hive-log.ts'
 import type { Peers } from './peers.ts'
 
 /** This node's own copies, and its knowledge of the logs. */
@@ -39,7 +40,7 @@ export type Asked = Readonly<{
 const deadlineMs = 600_000
 const lookDeadlineMs = 3_000
 /** For how long a shard's new first node may lack records that the one before it has acknowledged to writers. */
-const settledMs = 10_000
+export const settledMs = 10_000
 /** The wait before all nodes are asked again for a shard without an answer: most broken connections are restored immediately. */
 const againMs = 250
 /** How long an unreachable node is asked only after the others. */
@@ -48,8 +49,6 @@ const silentMs = 10_000
 const lookAgainMs = 5_000
 /** Longer than a node waits for the servers before it answers (copy-answers.ts). */
 const lookSilentMs = 1_300
-/** A node that has had no answer from the NATS servers for this time does not know whether others have written since. */
-const quietMsMax = 3_000
 const probeMs = 500
 /** For how long a shard counts as lost before its silent nodes are asked again. */
 const lostForMs = 5_000

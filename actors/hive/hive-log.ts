@@ -20,6 +20,8 @@ const keepAfterMs = 1_000
 const unheardMs = 2_000
 const fullMs = 30_000
 const unansweredMs = 5_000
+/** A node that has had no answer from the NATS servers for this time does not know whether others have written since. */
+export const quietMsMax = 3_000
 /** How long a writer keeps a record that copies have applied: their nodes write it to disk up to a second later (received-records.ts). */
 const freshMs = 10_000
 
@@ -71,11 +73,13 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #unheardMs = -Infinity
   /** The time since which the servers have accepted none of this node's records; Infinity if they accept them. */
   #untakenSinceMs = Infinity
+  /** When this node was last found to have been unsure for more than `quietMsMax`. */
+  #sureSinceMs: number
 
   constructor(log: SharedLog, clock: Clock) {
     this.#log = log
     this.#clock = clock
-    this.#heardMs = clock.monotonicMs()
+    this.#heardMs = this.#sureSinceMs = clock.monotonicMs()
   }
 
   /** Time since the servers last answered. */
@@ -89,6 +93,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
    */
   get unsureMs(): number {
     return Math.max(this.quietMs, this.#clock.monotonicMs() - this.#untakenSinceMs)
+  }
+
+  /** For how long the servers have answered and accepted records without a pause of some seconds. */
+  get sureMs(): number {
+    return this.unsureMs > quietMsMax ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
   }
 
   /** The end of a log, for callers that must not miss a record. Throws UNAVAILABLE if it is uncertain. */
@@ -105,6 +114,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   #answered(isHeard: boolean): void {
+    if (this.unsureMs > quietMsMax) this.#sureSinceMs = this.#clock.monotonicMs()
     if (isHeard) this.#heardMs = this.#clock.monotonicMs()
     else this.#unheardMs = this.#clock.monotonicMs()
   }

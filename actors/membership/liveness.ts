@@ -23,13 +23,16 @@ export type Beat = Readonly<{
   firsts?: readonly number[]
   wallMs: number
 }>
-type Heard = { readonly beat: Beat; readonly atMs: number; skewsMs: readonly number[] }
+/** `sinceMs`: the first of the beats that have come without a gap. */
+type Heard = { readonly beat: Beat; readonly atMs: number; readonly sinceMs: number; skewsMs: readonly number[] }
 
 export class Liveness {
   readonly #clock: Clock
   readonly #own: number
   readonly #startMs: number
   readonly #heard = new Map<number, Heard>()
+  /** By shard: when another node last took itself for the first one. */
+  readonly #claimedMs: number[] = []
   /** Since when this node has been cut off; null: it is not. */
   #cutOffMs: number | null = null
   /** Silence before this moment says nothing: this node was not listening. */
@@ -54,8 +57,11 @@ export class Liveness {
       this.#listeningMs = nowMs
       this.#cutOffMs = null
     }
-    const skewsMs = [...(this.#heard.get(beat.number)?.skewsMs ?? []), beat.wallMs - this.#clock.nowMs()].slice(-skewBeats)
-    this.#heard.set(beat.number, { beat, atMs: nowMs, skewsMs })
+    const before = this.#heard.get(beat.number)
+    const skewsMs = [...(before?.skewsMs ?? []), beat.wallMs - this.#clock.nowMs()].slice(-skewBeats)
+    const sinceMs = before !== undefined && nowMs - before.atMs <= cutOffMs ? before.sinceMs : nowMs
+    this.#heard.set(beat.number, { beat, atMs: nowMs, sinceMs, skewsMs })
+    if (beat.number !== this.#own) for (const shard of beat.firsts ?? []) this.#claimedMs[shard] = nowMs
   }
 
   get isCutOff(): boolean {
@@ -69,6 +75,18 @@ export class Liveness {
   /** How long this node has been listening without a gap. */
   get hearingMs(): number {
     return this.isCutOff ? 0 : this.#clock.monotonicMs() - this.#listeningMs
+  }
+
+  /** For how long a node's beats have come without a gap of some seconds; 0 during a gap. */
+  steadyMs(node: number): number {
+    const heard = this.#heard.get(node)
+    const nowMs = this.#clock.monotonicMs()
+    return heard === undefined || nowMs - heard.atMs > cutOffMs ? 0 : nowMs - heard.sinceMs
+  }
+
+  /** The time since this node last heard another one take itself for the first one of a shard. */
+  unclaimedMs(shard: number): number {
+    return this.#clock.monotonicMs() - (this.#claimedMs[shard] ?? -Infinity)
   }
 
   configurationOf(node: number): string | undefined {

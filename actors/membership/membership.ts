@@ -40,6 +40,8 @@ export interface Membership {
   readonly isCutOff: boolean
   /** For how long this node has had contact to the hive without interruption. */
   readonly hearingMs: number
+  /** For how long this node has heard all nodes without a gap. Where it has missed beats, others have probably missed its own. */
+  readonly steadyMs: number
   /** Another node has given this one its table. */
   learn(table: ClusterTable): void
   /** Sets the function that returns the amount of work in each slot, for the node that plans. */
@@ -52,6 +54,8 @@ export interface Membership {
   silenceMs(node: number): number
   /** Whether another living node may still take itself for the first one of a shard, and answer queries without a look at the end of the log. */
   isClaimed(shard: number): boolean
+  /** The time since this node last heard such a claim. */
+  unclaimedMs(shard: number): number
   /** Calls the handler after the table has changed, or a node has stopped or resumed sending beats. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
   /** Called when this node's copy of a shard has caught up with the log, and can answer queries. Resolves when the table contains this, or no longer contains this node. */

@@ -173,6 +173,10 @@ export class NodeMembership implements Membership {
     return this.#liveness.hearingMs
   }
 
+  get steadyMs(): number {
+    return Math.min(...this.table.nodes.map(({ number, state }) => (state === 'left' ? Infinity : this.#liveness.steadyMs(number))))
+  }
+
   get here(): readonly number[] | undefined {
     return this.#copy.isMissing ? this.#lost.here : undefined
   }
@@ -198,6 +202,10 @@ export class NodeMembership implements Membership {
     const { nodes, rows } = this.table
     const claims = (node: number): boolean => this.#liveness.firstsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
+  }
+
+  unclaimedMs(shard: number): number {
+    return this.#liveness.unclaimedMs(shard)
   }
 
   onChange(handler: () => void): () => void {

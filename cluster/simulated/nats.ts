@@ -26,6 +26,8 @@ export interface SimulatedNats {
   connect(node: string): SimulatedConnection
   /** Cuts a node off from the servers, or lets it back. */
   cut(node: string, cut: boolean): void
+  /** Cuts a node's server off from the other servers, or lets it back. That server stores nothing, but still returns the node's own messages to it. */
+  cutServer(node: string, cut: boolean): void
   /** Makes all servers, or most of them, unavailable: no request is answered. */
   away(away: boolean): void
   /** Stops the leader of a shard's stream, or of the table if `shard` is null: there are no answers for this time. Its last messages may or may not be stored. */
@@ -87,7 +89,9 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const connections = new Map<string, SimulatedConnection & { store: Store; turn(connected: boolean): void }>()
   const cuts = new Set<string>()
   let allAway = false
-  const connected = (node: string): boolean => !allAway && !cuts.has(node)
+  const cutServers = new Set<string>()
+  const hasServer = (node: string): boolean => !allAway && !cuts.has(node)
+  const connected = (node: string): boolean => hasServer(node) && !cutServers.has(node)
   const wake = (): void => {
     for (const { all } of stores) for (const one of all) one.changed()
   }
@@ -100,7 +104,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     return {
       clock,
       delayMs,
-      refuses: () => !open() || (!connected(node) && luck.chance(0.5)),
+      refuses: () => !open() || (!hasServer(node) && luck.chance(0.5)),
       hears: (one) => open() && connected(node) && answers(one),
       async ask(one, serve) {
         const startMs = clock.monotonicMs()
@@ -127,7 +131,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const connect = (node: string): SimulatedConnection => {
     connections.get(node)?.close()
     let open = true
-    const bus = reconnectingBus(network.member(node), () => open && connected(node), clock, rng.fork())
+    const bus = reconnectingBus(network.member(node), () => open && hasServer(node), clock, rng.fork())
     const way = wire(node, () => open)
     const store = stores[moved.has(node) ? 1 : 0]
     const connection = {
@@ -155,7 +159,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
         network.partition(name, other, broken)
         network.partition(other, name, broken)
       }
-      connection.turn(connected(name))
+      connection.turn(hasServer(name))
     }
     wake()
   }
@@ -167,6 +171,11 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     cut(node, cut) {
       if (cut) cuts.add(node)
       else cuts.delete(node)
+      turn()
+    },
+    cutServer(node, cut) {
+      if (cut) cutServers.add(node)
+      else cutServers.delete(node)
       turn()
     },
     away(away) {

@@ -49,6 +49,10 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
       { kind: 'node is cut off from NATS', who: 'b', atMs: 40_620, forMs: 12_000 },
     ],
   },
+  'a node that had been cut off with its NATS server answered from a copy whose log had no leader yet': {
+    seed: 1,
+    faults: [{ kind: 'node is cut off together with its NATS server', who: 'a', shard: 3, degree: 1, atMs: 20_000, forMs: 20_000 }],
+  },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
     faults: [

@@ -20,6 +20,7 @@ export const nodeNames = ['a', 'b', 'c'] as const
 export const joiner = 'd'
 /** How long a node that was cut off may take until it asks other nodes again. */
 const noticedMs = 6_000
+const electionMsMax = 15_000
 
 /** Begins a fault, and returns a function that ends it. */
 type Begin = (world: HiveWorld, fault: Fault) => () => void
@@ -27,6 +28,14 @@ type Begin = (world: HiveWorld, fault: Fault) => () => void
 const restart: Begin = (world, { who }) => {
   world.crash(who)
   return () => ((alertmanagers as readonly string[]).includes(who) ? world.startAlertmanager(who) : world.startNode(who))
+}
+
+function cutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
+  world.aloneUntilMs.set(who, isCut ? Infinity : world.clock.monotonicMs() + noticedMs)
+  for (const name of world.names) {
+    world.network.partition(who, name, isCut)
+    world.network.partition(name, who, isCut)
+  }
 }
 
 /** Moves nodes to other servers as the manual says: one after the other, each when the previous one is ready. Repeats a restart that did not end in order. */
@@ -65,16 +74,23 @@ const kinds = {
     return () => world.network.partition(who, other, false)
   },
   'node is cut off from everyone': (world, { who }) => {
-    const turn = (isCut: boolean): void => {
-      world.nats.cut(who, isCut)
-      world.aloneUntilMs.set(who, isCut ? Infinity : world.clock.monotonicMs() + noticedMs)
-      for (const name of world.names) {
-        world.network.partition(who, name, isCut)
-        world.network.partition(name, who, isCut)
-      }
+    world.nats.cut(who, true)
+    cutFromNodes(world, who, true)
+    return () => {
+      world.nats.cut(who, false)
+      cutFromNodes(world, who, false)
     }
-    turn(true)
-    return () => turn(false)
+  },
+  'node is cut off together with its NATS server': (world, { who, shard, degree }) => {
+    world.nats.cutServer(who, true)
+    cutFromNodes(world, who, true)
+    return () => {
+      // The server that returns makes streams choose their leaders again. One has its leader at once, and each further one takes longer
+      const { shards } = world
+      for (let n = 1; n < shards; n++) world.nats.loseLeader((shard + 1 + n) % shards, (degree * electionMsMax * n) / (shards - 1))
+      world.nats.cutServer(who, false)
+      cutFromNodes(world, who, false)
+    }
   },
   'NATS is away': (world) => {
     world.nats.away(true)
@@ -207,6 +223,7 @@ export const laterKinds: readonly FaultKind[] = [
   'two nodes are cut off from NATS and the others',
   'NATS loses its storage',
   'nodes move to other NATS servers',
+  'node is cut off together with its NATS server',
 ]
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter((kind) => !laterKinds.includes(kind))
 const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']

@@ -51,7 +51,7 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
     nodeNames.forEach((name, i) => world.clock.after(i * 1_500, () => world.startNode(name)))
     alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
     scheduleFaults(world, plan.faults)
-    for (const { kind, who, atMs } of plan.faults) if (kind.includes('cut off')) workload.watch(who, atMs)
+    for (const { kind, who, atMs, forMs } of plan.faults) if (kind.includes('cut off')) workload.watch(who, atMs, atMs + forMs)
     await world.clock.advance(plan.healedMs)
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)

@@ -81,6 +81,7 @@ export class HiveWorld {
   readonly #nodes = new Map<string, Place<HiveNode>>()
   readonly #alertmanagers = new Map<string, Place<OpenAlertmanager>>()
   readonly #rng: Rng
+  readonly shards: number
   readonly #options: HiveWorldOptions
   /** Samples that are older than others by more than this are refused. */
   readonly oldestMs: number
@@ -89,6 +90,7 @@ export class HiveWorld {
   constructor(rng: Rng, options: HiveWorldOptions) {
     this.#rng = rng
     this.#options = options
+    this.shards = options.shards
     this.oldestMs = options.chunkRangeMs / 2
     this.#mistake = options.mistake ?? honest
     this.nats = simulatedNats(this.clock, rng.fork())

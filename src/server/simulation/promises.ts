@@ -27,6 +27,7 @@ const apartKinds: readonly FaultKind[] = [
   'node does not reach another',
   'node is cut off from NATS',
   'node is cut off from everyone',
+  'node is cut off together with its NATS server',
   'NATS is away',
 ]
 

@@ -18,8 +18,9 @@ export type Written = { readonly timeMs: number; readonly value: number; ackedMs
 export const clients = ['0', '1'] as const
 const writeEveryMs = 1_500
 const readEveryMs = 6_000
-const watchEveryMs = 500
-const watchForMs = 3_500
+/** When a node that is watched is asked. */
+const afterBeginMs = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500]
+const afterEndMs = [500, 1_500, 2_500, 4_000, 8_000, 11_500, 13_000]
 /** Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`, and the nodes of a hive write their scrapes every two seconds. */
 const seenMs = intervalMs + 2_000
 /** If an end is reported later than this, it is judged as if it had been reported at this time. */
@@ -62,10 +63,10 @@ export class Workload {
     this.#isOver = true
   }
 
-  /** Asks a node often in the first seconds of a fault, in which it has not yet noticed the fault. */
-  watch(name: string, fromMs: number): void {
-    for (let afterMs = watchEveryMs; afterMs <= watchForMs; afterMs += watchEveryMs)
-      this.#world.clock.after(fromMs + afterMs, () => {
+  /** Asks a node often at both ends of a fault: while it has not yet noticed the fault, and while it catches up. */
+  watch(name: string, fromMs: number, toMs: number): void {
+    for (const atMs of [...afterBeginMs.map((ms) => fromMs + ms), ...afterEndMs.map((ms) => toMs + ms)])
+      this.#world.clock.after(atMs, () => {
         const node = this.#world.node(name)
         if (node !== null) void this.#ask(node)
       })

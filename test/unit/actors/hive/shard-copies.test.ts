@@ -17,6 +17,8 @@ function node(rows, held, changes = {}) {
   const membership = {
     number: 1,
     isCutOff: false,
+    steadyMs: Infinity,
+    unclaimedMs: () => Infinity,
     alive: [1, 2],
     table: { rows },
     isAlive: (one) => membership.alive.includes(one),
@@ -46,7 +48,7 @@ function node(rows, held, changes = {}) {
       return { release: async () => void done.push(`release ${shard}`) }
     },
   }
-  const hiveLog = { forget() {}, refresh: async () => ({ end: 5 }) }
+  const hiveLog = { forget() {}, refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } }
   const log = { end: () => 5, refresh: async () => {} }
   const peers = { ask: async () => [] }
   const parts = { membership, workers, maker, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
@@ -117,4 +119,27 @@ it('gives no answer that lacks a copy which was dropped meanwhile', async () => 
   membership.changed()
   await clock.advance(100)
   await expect(during).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+})
+
+// how long ago: the logs paused, beats paused, another node claimed the shard, the servers confirmed the end of its log
+it.each([
+  ['little is written', 0, 600_000, 600_000, 60_000, 'answers'],
+  ['another node is away', 600_000, 0, 600_000, 60_000, 'answers'],
+  ['a split has just healed', 1_000, 0, 600_000, 60_000, 'refuses'],
+  ['a split healed long ago, and this log is still silent', 30_000, 30_000, 600_000, 60_000, 'refuses'],
+  ['the end was confirmed while another node still acknowledged records', 30_000, 30_000, 600_000, 25_000, 'refuses'],
+  ['the end was confirmed after that', 30_000, 30_000, 600_000, 15_000, 'answers'],
+  ['others have not heard this node', 1_000, 600_000, 1_000, 60_000, 'refuses'],
+])('the first node of a shard whose log has no leader, when %s', async (_, sureMs, steadyMs, unclaimedMs, completeMs, expected) => {
+  const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
+  Object.assign(membership, { steadyMs, unclaimedMs: () => unclaimedMs })
+  const endOf = () => Promise.reject(new Error('refuses'))
+  Object.assign(parts.hiveLog, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
+  const answers = new CopyAnswers({ clock, membership, ...parts })
+  const outcome = answers.ask({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false }).then(
+    () => 'answers',
+    ({ message }) => message,
+  )
+  await clock.advance(100)
+  expect(await outcome).toBe(expected)
 })
