@@ -295,8 +295,7 @@ export class HiveHolders implements SeriesHolders {
   /** Whether an unreachable node may have written since the servers last answered this one. A node that was silent before that has not. */
   #mayWrite(node: number): boolean {
     const membership = this.#membership
-    if (membership.isCutOff) return membership.isAlive(node)
-    return membership.silenceMs(node) < this.#own.quietMs + silentAfterMs
+    return membership.isAlive(node) || membership.unheardMs(node) < this.#own.quietMs + silentAfterMs
   }
 
   /** Assigns shards to nodes. `without`: shards for which no node remains. */

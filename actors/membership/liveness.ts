@@ -125,7 +125,12 @@ export class Liveness {
   /** Milliseconds a node has been silent while this one listened. */
   silenceMs(node: number): number {
     if (node === this.#own) return 0
-    const untilMs = this.isCutOff ? this.#cutOffMs! : this.#clock.monotonicMs()
-    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs))
+    const deafMs = this.isCutOff ? this.#clock.monotonicMs() - this.#cutOffMs! : 0
+    return Math.max(0, this.unheardMs(node) - deafMs)
+  }
+
+  /** Like `silenceMs`, with the time for which this node has been cut off since. */
+  unheardMs(node: number): number {
+    return this.#clock.monotonicMs() - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs)
   }
 }

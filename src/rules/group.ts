@@ -157,6 +157,8 @@ export class GroupState {
   readonly key: string
   /** Whether `for` state is to be restored after the second evaluation. */
   shouldRestore: boolean
+  /** Whether samples could not be read since the last call of `lastSlot`. */
+  hasLacked = false
   readonly #environment: RuleEnvironment
   readonly #query: QueryFunction
   readonly #origin: QueryOrigin
@@ -298,6 +300,7 @@ export class GroupState {
       samples = await this.#runRule(rule, slotMs, span)
     } catch (thrown) {
       this.#failed(rule, messageOf(thrown))
+      if (thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE') this.hasLacked = true
       metrics.evaluationFailures.labels(this.key).inc()
       const isCanceled = thrown instanceof PromhiveError && thrown.code === 'QUERY_CANCELED'
       const told = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
@@ -395,6 +398,7 @@ export class GroupState {
   /** The last slot that another node has evaluated completely, judged by the series it wrote; null if unknown. Rejects as queries do. */
   async lastSlot(sinceMs: number): Promise<number | null> {
     const { selectLast, nowMs } = this.#environment
+    this.hasLacked = false
     const offsetMs = this.#queryOffsetMs()
     const recording = this.#rules.flatMap(({ alerting, options, labels }) => (alerting === null ? [{ name: options.name, labels }] : []))
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }

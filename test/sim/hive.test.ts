@@ -53,6 +53,17 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
     seed: 1,
     faults: [{ kind: 'node is cut off together with its NATS server', who: 'a', shard: 3, degree: 1, atMs: 20_000, forMs: 20_000 }],
   },
+  'such a node lost its server, too, and took the others for dead since before': {
+    seed: 1167,
+    faults: [
+      { kind: 'node is cut off together with its NATS server', who: 'b', shard: 1, degree: 0.81, atMs: 39_629, forMs: 23_653 },
+      { kind: 'node is cut off from everyone', who: 'b', atMs: 54_855, forMs: 7_486 },
+    ],
+  },
+  'a rule group that had waited for samples twice counted as too slow, and left out a slot': {
+    seed: 2073,
+    faults: [{ kind: 'node is cut off together with its NATS server', who: 'a', shard: 0, degree: 0.94, atMs: 16_771, forMs: 46_477 }],
+  },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
     faults: [

@@ -92,11 +92,13 @@ export async function runScenario(
     const expected = new Map<string, 'firing' | 'resolved'>()
     if (needs.alertmanagers > 0) expected.set(downBefore, 'firing')
     if (needs.alertmanagers > 0 && downMs > toldMsMax) expected.set(downMeanwhile, 'resolved')
-    for (let waitedMs = 0; waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0; waitedMs += askEveryMs)
-      await sleep(askEveryMs)
     const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
     const checked = []
     for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, tell))
+    const slots = await checkSlots(nodes[0]!.url, range, sinceMs, timeline)
+    // nothing comes between this wait and the count: a page that is late may be followed by one that corrects it
+    for (let waitedMs = 0; waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0; waitedMs += askEveryMs)
+      await sleep(askEveryMs)
     figures = {
       acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesOfClient,
       lost: Math.max(...checked.map(({ lost }) => lost)),
@@ -104,7 +106,7 @@ export async function runScenario(
       silent: asker.silent,
       partial: asker.partial,
       slowestWriteSeconds: Math.max(...clients.map(({ slowestMs }) => slowestMs)) / 1000,
-      ...(await checkSlots(nodes[0]!.url, range, sinceMs, timeline)),
+      ...slots,
       ...checkPages(pager, expected),
       catchUpSeconds,
     }
