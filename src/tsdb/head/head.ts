@@ -562,6 +562,7 @@ export class Head {
     this.alive.fill(1, first, this.count)
     this.shards.fill(shard, first, this.count)
     this.hashes.set(hashes, first)
+    this.views.advance()
     return first
   }
 

@@ -31,7 +31,7 @@ export class ReadViews {
     return view
   }
 
-  /** To be called when records are applied: views that are frozen later see them. */
+  /** To be called when records are applied, or series are restored from a snapshot: views that are frozen later see them. */
   advance(): void {
     this.#caps = null
   }
