@@ -8,11 +8,13 @@ import { SampleColumns, type SeriesSet } from '../../../src/model/samples.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
+import { restoreSnapshot } from '../../../src/tsdb/head/snapshot.ts'
+import { snapshotBytes } from '../../support/tsdb/snapshot-bytes.ts'
 import type { PartSet } from '../../../src/model/label-ids.ts'
 import { mergedSource, type SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 import { truncate } from '../../support/tsdb/truncate.ts'
-import { appendFloat } from '../../support/tsdb/floats.ts'
+import { appendFloat, halves } from '../../support/tsdb/floats.ts'
 
 type Samples = [time: number, value: number][]
 
@@ -115,4 +117,19 @@ it.each(Array.from({ length: 40 }, (_, seed) => seed))('seed %i', (seed) => {
   expect(after.length).toBeGreaterThanOrEqual(before.length)
   const labels = Array.from({ length: after.length }, (_, i) => after.labels(i)).sort(compareLabels)
   expect(new Set(labels.map(labelsKey)).size).toBe(after.length)
+})
+
+it('a query that begins after a shard was restored sees its samples, although no record has come since an earlier query', () => {
+  const newHead = () => new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { chunkRangeMs: 7_200_000, samplesPerChunk: 120 }) // prettier-ignore
+  const [from, head] = [newHead(), newHead()]
+  const labels = labelBytes(['a', 'b'])
+  appendFloat(from, from.series(labels, 0, labels.length, 0), 1_000, halves(7))
+  const state = { shard: 0, applied: 1, minTime: 1_000, maxTime: 1_000, cutUntil: 0, publishers: [], exemplars: [] }
+  head.views.open().freeze()
+  restoreSnapshot(head, snapshotBytes(from, state))
+  head.index()
+  const view = head.views.open()
+  view.freeze()
+  const set = mergedSource(head, () => [], { view }).select({ matchers: [{ name: 'a', kind: '=', value: 'b' }], startMs: 0, endMs: 2_000 })
+  expect(read(set, 0)[1]).toEqual([[1_000, 7]])
 })
