@@ -125,12 +125,16 @@ export class Liveness {
   /** Milliseconds a node has been silent while this one listened. */
   silenceMs(node: number): number {
     if (node === this.#own) return 0
-    const deafMs = this.isCutOff ? this.#clock.monotonicMs() - this.#cutOffMs! : 0
-    return Math.max(0, this.unheardMs(node) - deafMs)
+    const untilMs = this.isCutOff ? this.#cutOffMs! : this.#clock.monotonicMs()
+    return Math.max(0, untilMs - this.#silentFromMs(node))
   }
 
   /** Like `silenceMs`, with the time for which this node has been cut off since. */
   unheardMs(node: number): number {
-    return this.#clock.monotonicMs() - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs)
+    return this.#clock.monotonicMs() - this.#silentFromMs(node)
+  }
+
+  #silentFromMs(node: number): number {
+    return Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs)
   }
 }

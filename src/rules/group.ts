@@ -387,8 +387,13 @@ export class GroupState {
     }
     if (vector.lacks !== undefined) rule.lackedMs = slotMs
     // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
-    else if (slotMs - rule.lackedMs <= 2 * this.intervalMs) return { ...vector, lacks: [] }
+    else if (this.#lackedLately(rule, slotMs)) return { ...vector, lacks: [] }
     return vector
+  }
+
+  /** Whether a rule lacked samples within the last two intervals. */
+  #lackedLately({ lackedMs }: Rule, timeMs: number): boolean {
+    return timeMs - lackedMs <= 2 * this.intervalMs
   }
 
   #queryOffsetMs(): number {
@@ -428,7 +433,7 @@ export class GroupState {
 
   async #restoreEnded(rule: Rule, timeMs: number): Promise<void> {
     const { intervalMs } = this
-    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial: timeMs - rule.lackedMs <= 2 * intervalMs }
+    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial: this.#lackedLately(rule, timeMs) }
     rule.lacksAlerts = true
     rule.lacksAlerts = !(await restoreEnded(rule.alerting!, evaluation, rule.query, this.#environment.selectLast))
   }
@@ -438,7 +443,7 @@ export class GroupState {
     const { intervalMs } = this
     const { alerting, options, labels } = rule
     const alike = this.#rules.filter((one) => one.options.name === options.name)
-    if (this.#stopped || alike.some((one) => one.health !== 'ok' || one.lacksAlerts || slotMs - one.lackedMs <= 2 * intervalMs)) return
+    if (this.#stopped || alike.some((one) => one.health !== 'ok' || one.lacksAlerts || this.#lackedLately(one, slotMs))) return
     const { selectLast: select, appender, isMoving } = this.#environment
     const isWritten = (key: string): boolean => alike.some(({ written }) => written.has(key))
     const evaluation = { sampleMs: slotMs - this.#queryOffsetMs(), intervalMs, isWritten, select, appender, signal: this.#abort.signal }

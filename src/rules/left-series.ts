@@ -30,22 +30,16 @@ export async function endLeftSeries(matchers: readonly Matcher[], evaluation: Co
   const { labels, times, values, lacks } = await select(matchers, sampleMs - resolvedRetentionMs, sampleMs + resolvedRetentionMs, signal)
   if (lacks !== undefined) return false
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
-  const byLastMs = new Map<number, number[]>()
-  let isDone = true
-  for (const [i, lastMs] of times.entries()) {
-    // other groups and other servers may write series of the same name, but each group has slots of its own
-    const isOfGroup = (sampleMs - lastMs) % intervalMs === 0
-    if (!isOfGroup || isStaleAt(bits, i) || isWritten(labelsKey(labels[i]!))) continue
-    if (lastMs >= sampleMs) isDone = false
-    else if (byLastMs.has(lastMs)) byLastMs.get(lastMs)!.push(i)
-    else byLastMs.set(lastMs, [i])
-  }
-  for (const [lastMs, indexes] of byLastMs) {
+  // other groups and other servers may write series of the same name, but each group has slots of its own
+  const isOfGroup = (i: number): boolean => (sampleMs - times[i]!) % intervalMs === 0
+  const left = [...labels.keys()].filter((i) => isOfGroup(i) && !isStaleAt(bits, i) && !isWritten(labelsKey(labels[i]!)))
+  const ended = left.filter((i) => times[i]! < sampleMs)
+  for (const [lastMs, indexes] of Map.groupBy(ended, (i) => times[i]!)) {
     const series = indexes.map((i): WrittenSeries => ({ labels: labels[i]!, handle: appender.open(labels[i]!) }))
     await writeStale(series, lastMs + intervalMs, appender, resolvedRetentionMs).catch((thrown: unknown) => {
       for (const { handle } of series) appender.release(handle)
       throw thrown
     })
   }
-  return isDone
+  return ended.length === left.length
 }

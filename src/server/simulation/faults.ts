@@ -18,8 +18,6 @@ export type Fault = Readonly<{
 
 export const nodeNames = ['a', 'b', 'c'] as const
 export const joiner = 'd'
-/** How long a node that was cut off may take until it asks other nodes again. */
-const noticedMs = 6_000
 const electionMsMax = 15_000
 
 /** Begins a fault, and returns a function that ends it. */
@@ -31,7 +29,6 @@ const restart: Begin = (world, { who }) => {
 }
 
 function cutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
-  world.aloneUntilMs.set(who, isCut ? Infinity : world.clock.monotonicMs() + noticedMs)
   for (const name of world.names) {
     world.network.partition(who, name, isCut)
     world.network.partition(name, who, isCut)
@@ -125,19 +122,14 @@ const kinds = {
     Object.assign(nats.busFaults, { lost: degree * 0.3, duplicated: 0.2, lostReply: degree * 0.2, delayMs: [1, 10 + degree * 800] })
     return () => Object.assign(nats.busFaults, calmBus)
   },
-  'requests fail and are slow': (world, { degree }) => {
-    const { network, clock } = world
-    world.failingUntilMs = Infinity
+  'requests fail and are slow': ({ network }, { degree }) => {
     Object.assign(network.faults, {
       refused: degree * 0.3,
       resetBeforeHandler: 0.1,
       lostAnswer: degree * 0.3,
       latencyMs: [1, 10 + degree * 500],
     })
-    return () => {
-      world.failingUntilMs = clock.monotonicMs() + noticedMs
-      Object.assign(network.faults, calmNetwork)
-    }
+    return () => Object.assign(network.faults, calmNetwork)
   },
   'disk is full': (world, { who }) => {
     world.disk(who)?.setFree(0)

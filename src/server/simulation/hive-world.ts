@@ -70,10 +70,6 @@ export class HiveWorld {
   /** The network between Alertmanagers. */
   readonly wire: SimulatedWire
   readonly log: string[] = []
-  /** By node, the end of the time in which it is cut off or has not noticed that it no longer is. Until then, its answers may lack samples. */
-  readonly aloneUntilMs = new Map<string, number>()
-  /** The same for requests of any node that fail at random. */
-  failingUntilMs = -Infinity
   /** Nodes whose service discovery does not answer. */
   readonly unregistered = new Set<string>()
   /** Share of calls that the pager refuses. */
