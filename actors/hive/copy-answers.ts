@@ -1,6 +1,6 @@
 // Answers requests of this and other nodes from this node's copies of shards, when these have applied all earlier records.
 import { encodeTable } from '../../protocols/bus/cluster-table.ts'
-import type { PeerView } from '../../protocols/bus/peer-message.ts'
+import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -8,6 +8,7 @@ import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Operation } from '../storage-shard/operations.ts'
 import type { StorageWorkers } from '../storage-shard/workers.ts'
+import { showEarly } from './early-sender.ts'
 import { settledMs, type Asked, type OwnCopies } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardCopies } from './shard-copies.ts'
@@ -48,6 +49,10 @@ export class CopyAnswers implements OwnCopies {
       () => {},
       () => {},
     )
+  }
+
+  lacks(kept: readonly KeptId[]): Promise<number[]> {
+    return showEarly(this.#parts.workers, { kind: 'early', records: [], after: kept })
   }
 
   written(shard: number): number {
@@ -95,6 +100,7 @@ export class CopyAnswers implements OwnCopies {
   async look(shards: readonly number[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#parts
     const { table, isCutOff } = membership
+    const kept = await hiveLog.newestKept(shards)
     const looks = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
@@ -118,6 +124,7 @@ export class CopyAnswers implements OwnCopies {
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
       completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
+      kept,
       heardMs: clock.nowMs() - this.quietMs,
       table: table.revision > revision ? encodeTable(table) : null,
     }

@@ -1,13 +1,15 @@
-// While the NATS servers accept no records, this node sends the records that it stores on disk to every node with a copy of their shard. Those nodes make them available
-// to queries, so that rules continue to work. Each node gets the records in order; those that accumulate while it answers are sent together. The log delivers all of them
-// later, so a node that does not accept them only lacks them until then.
-import type { Clock } from '../../src/ports/clock.ts'
-import type { KeptRecords, PeerRequest } from '../../protocols/bus/peer-message.ts'
-import { operations, type EarlyRecord } from '../storage-shard/operations.ts'
+// While the NATS servers accept no records, this node sends the records that it keeps on disk to every node with a copy of their shard. Those nodes show them
+// to queries, so that rules continue to work. Each node gets the records in order; those that accumulate while it answers are sent together.
+// A node holds them in memory only. So each request names the record before its first one, and a node that lacks this record gets all of them again.
+import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { EarlyRequest, KeptId, PeerRequest } from '../../protocols/bus/peer-message.ts'
+import { operations } from '../storage-shard/operations.ts'
 import type { StorageWorkers } from '../storage-shard/workers.ts'
 import type { Membership } from '../membership/membership.ts'
+import type { Spool } from './spool.ts'
 
 export type EarlySenderParts = Readonly<{
+  spool: Pick<Spool, 'isSettled' | 'unapplied'>
   workers: Pick<StorageWorkers, 'askOwner'>
   peers: Readonly<{ ask(node: number, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
   membership: Membership
@@ -19,73 +21,141 @@ const triesMax = 4
 const retryMs = 100
 /** How long a writer waits for the nodes that show its record. */
 const patienceMs = 1_000
-/** Bytes that wait for one node. */
-const waitingBytesMax = 32 << 20
+/** How often nodes are asked whether they still have all kept records. */
+const lookEveryMs = 1_000
+const requestBytesMax = 4 << 20
 
-type Batch = { readonly records: KeptRecords[number][]; bytes: number; readonly shown: PromiseWithResolvers<void> }
-/** Records on their way to one node. Writers do not wait for a silent node until it answers again. */
-type Line = { next: Batch | null; isSending: boolean; isSilent: boolean }
+/** The last record of a shard that a node has taken, with its offset in the kept log. */
+type Shown = KeptId & Readonly<{ offset: number }>
+/** `next`: resolved by the delivery that has yet to begin. Writers do not wait for a silent node until it answers again. */
+type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isSilent: boolean }
 
 export class EarlySender {
   readonly #parts: EarlySenderParts
   readonly #lines = new Map<number, Line>()
+  #timer: Timer | null = null
+  #stopped = false
 
   constructor(parts: EarlySenderParts) {
     this.#parts = parts
+    this.#look()
   }
 
-  /** Resolves when queries see the record, or after `patienceMs`. */
-  async send(shard: number, record: EarlyRecord): Promise<void> {
+  /** Resolves when queries see all kept records of the shard, or after `patienceMs`. */
+  async send(shard: number): Promise<void> {
     const { membership, clock } = this.#parts
-    const { ready, partial = [] } = membership.table.rows[shard]!
-    const shown = [...ready, ...partial].map((node) => this.#add(node, shard, record))
+    const shown = this.#holders(shard).flatMap((node) => {
+      const delivered = this.#deliverTo(node)
+      return membership.isAlive(node) && !this.#lines.get(node)!.isSilent ? [delivered] : []
+    })
+    this.#lookLater()
     const patience = Promise.withResolvers<void>()
     const timer = clock.after(patienceMs, patience.resolve)
     await Promise.race([Promise.all(shown), patience.promise])
     timer.cancel()
   }
 
-  #add(node: number, shard: number, record: EarlyRecord): Promise<void> {
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+
+  #holders(shard: number): number[] {
+    const { ready, partial = [] } = this.#parts.membership.table.rows[shard]!
+    return [...ready, ...partial]
+  }
+
+  #keptShards(): number[] {
+    const { membership, spool } = this.#parts
+    return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
+  }
+
+  #look(): void {
+    const shards = this.#keptShards()
+    for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
+    if (shards.length > 0) this.#lookLater()
+  }
+
+  #lookLater(): void {
+    if (this.#stopped) return
+    this.#timer ??= this.#parts.clock.after(lookEveryMs, () => {
+      this.#timer = null
+      this.#look()
+    })
+  }
+
+  /** Resolves when the node has all records that are kept now, or has failed to take them. */
+  #deliverTo(node: number): Promise<void> {
     let line = this.#lines.get(node)
-    if (line === undefined) this.#lines.set(node, (line = { next: null, isSending: false, isSilent: false }))
-    const batch = (line.next ??= { records: [], bytes: 0, shown: Promise.withResolvers() })
-    if (batch.bytes > waitingBytesMax) return Promise.resolve()
-    batch.records.push({ shard, record })
-    batch.bytes += record.bytes.length
+    if (line === undefined) this.#lines.set(node, (line = { shown: new Map(), next: null, isSending: false, isSilent: false }))
+    const { promise } = (line.next ??= Promise.withResolvers())
     if (!line.isSending) void this.#deliver(node, line)
-    return line.isSilent ? Promise.resolve() : batch.shown.promise
+    return promise
   }
 
   async #deliver(node: number, line: Line): Promise<void> {
     const { membership, clock } = this.#parts
     line.isSending = true
     while (line.next !== null) {
-      const { records, shown } = line.next
+      const { resolve } = line.next
       line.next = null
-      let isShown = false
-      for (let tries = 1; !isShown && tries <= triesMax && membership.isAlive(node); tries++) {
+      for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
-          await this.#show(node, records)
-          isShown = true
+          while (!this.#stopped && (await this.#sendSome(node, line.shown)));
+          line.isSilent = false
+          break
         } catch {
           line.isSilent = true
+          if (!membership.isAlive(node)) break
           await clock.sleep(retryMs)
         }
       }
-      line.isSilent = !isShown
-      shown.resolve()
+      resolve()
     }
     line.isSending = false
   }
 
-  async #show(node: number, records: KeptRecords): Promise<void> {
-    const { workers, peers, membership } = this.#parts
-    if (node !== membership.number) await peers.ask(node, { kind: 'early', records }, deadlineMs)
-    else await showEarly(workers, records)
+  /** Sends one request. @returns whether another one is needed. */
+  async #sendSome(node: number, shown: Map<number, Shown>): Promise<boolean> {
+    const { spool, workers, peers, membership } = this.#parts
+    const shards = this.#keptShards().filter((shard) => this.#holders(shard).includes(node))
+    if (shards.length === 0) return false
+    const records: EarlyRequest['records'][number][] = []
+    const after: KeptId[] = []
+    const lasts = new Map<number, Shown>()
+    let bytes = 0
+    for (const shard of shards) {
+      const last = shown.get(shard)
+      if (last !== undefined) after.push(last)
+      for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
+        records.push({ shard, record })
+        lasts.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
+        bytes += record.bytes.length
+        if (bytes > requestBytesMax) break
+      }
+      if (bytes > requestBytesMax) break
+    }
+    const request: EarlyRequest = { kind: 'early', records, after }
+    const answer = node === membership.number ? showEarly(workers, request) : peers.ask(node, request, deadlineMs)
+    const lacking = ((await answer) as readonly number[] | null) ?? []
+    for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
+    // a node that has refused even the first record has no copy yet, and is asked again later
+    const rewound = lacking.filter((shard) => shown.delete(shard))
+    return rewound.length > 0 || (bytes > requestBytesMax && !lacking.includes(records.at(-1)!.shard))
   }
 }
 
-/** Has this node's storage workers show records to queries, those of each shard in order. */
-export async function showEarly(workers: EarlySenderParts['workers'], records: KeptRecords): Promise<void> {
-  await Promise.all(records.map((early) => workers.askOwner(early.shard, operations.showEarly, early)))
+/** Has this node's storage workers show records to queries. @returns the shards without a copy, or whose copy lacks a record that `after` names. */
+export async function showEarly(workers: EarlySenderParts['workers'], { records, after = [] }: EarlyRequest): Promise<number[]> {
+  const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
+  const isTaken = await Promise.all(
+    shards.map((shard) =>
+      workers.askOwner(shard, operations.showEarly, {
+        shard,
+        after: after.filter((one) => one.shard === shard),
+        records: records.flatMap((one) => (one.shard === shard ? [one.record] : [])),
+      }),
+    ),
+  )
+  return shards.filter((_, i) => !isTaken[i])
 }

@@ -7,7 +7,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import { decodeTable } from '../../protocols/bus/cluster-table.ts'
-import type { PeerView } from '../../protocols/bus/peer-message.ts'
+import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/operations.ts'
 import { silentMs as silentAfterMs } from '../membership/liveness.ts'
@@ -24,6 +24,8 @@ export interface OwnCopies {
   readonly quietMs: number
   /** Requests the end of a log from the NATS servers, to check whether they answer. Never rejects. */
   probe(): Promise<void>
+  /** The shards in which queries here do not see one of these records. */
+  lacks(kept: readonly KeptId[]): Promise<number[]>
   /** This node's knowledge of some shards, and of the hive. */
   look(shards: readonly number[], revision: number): Promise<PeerView>
 }
@@ -68,8 +70,10 @@ type View = Readonly<{
   forgotten: ReadonlySet<number>
   /** By shard and node: wall time until which the copy had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /** Whether an unreachable node may continue to write. */
-  isPart: boolean
+  /** Shards of which an unreachable node may have written or acknowledged records that no reached node knows of. */
+  outdated: ReadonlySet<number>
+  /** By node: shards in which its copy lacks records that wait on the disks of their writers. */
+  lacksKept: ReadonlyMap<number, readonly number[]>
 }>
 
 export class HiveHolders implements SeriesHolders {
@@ -135,10 +139,11 @@ export class HiveHolders implements SeriesHolders {
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return void open.push(...shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
+            if (view!.lacksKept.get(node)?.includes(shard) === true) gaps!.lacksKept(shard)
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
             else if (view!.sure.has(shard)) continue
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
-            else if (view!.isPart) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
+            else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
           }
           return void answers.push(...outcome.value)
         }
@@ -244,6 +249,7 @@ export class HiveHolders implements SeriesHolders {
     const lost = new Set<number>()
     const completeMs = new Map(shards.map((shard) => [shard, new Map<number, number>()]))
     const reached = new Set<number>()
+    const kept: KeptId[] = []
     const forgetful = shards.map((): number[] => [])
     const ask = async (node: number): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
@@ -270,6 +276,7 @@ export class HiveHolders implements SeriesHolders {
         table: newer,
       } = known as PeerView
       if (isCutOff) cutOff.add(node)
+      kept.push(...((known as PeerView).kept ?? []))
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
         completeMs.get(shard)!.set(node, untilMs?.[i] ?? heardMs)
@@ -284,18 +291,45 @@ export class HiveHolders implements SeriesHolders {
     const nodes = table.nodes.filter((one) => one.state !== 'left' && (one.number === number || isWorthIt(one.number)))
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
-    const isPart = table.nodes.some((one) => one.state !== 'left' && !reached.has(one.number) && this.#mayWrite(one.number))
+    const unreached = table.nodes.filter((one) => one.state !== 'left' && !reached.has(one.number))
+    const writtenUntilMs = Math.max(...unreached.map((one) => this.#mayWriteUntilMs(one.number)))
+    const answeredMs = this.#clock.nowMs() - this.#own.quietMs
+    // servers that answer for other logs say nothing about this one: it may have had no leader since a copy missed its last record
+    const isOutdated = (shard: number): boolean => Math.min(answeredMs, Math.max(...completeMs.get(shard)!.values())) < writtenUntilMs
     const isForgotten = (shard: number, i: number): boolean => {
       const { ready } = table.rows[shard]!
       return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
     }
-    return { ends, cutOff, sure, lost, forgotten: new Set(shards.filter(isForgotten)), completeMs, isPart }
+    const lacksKept = await this.#lacksKept(reached, kept)
+    return {
+      lacksKept,
+      ends,
+      cutOff,
+      sure,
+      lost,
+      forgotten: new Set(shards.filter(isForgotten)),
+      completeMs,
+      outdated: new Set(shards.filter(isOutdated)),
+    }
   }
 
-  /** Whether an unreachable node may have written since the servers last answered this one. A node that was silent before that has not. */
-  #mayWrite(node: number): boolean {
+  /** Asks nodes whether their copies show the last records that writers keep: a node that has restarted, or could not be reached, gets these a little later. */
+  async #lacksKept(reached: ReadonlySet<number>, kept: readonly KeptId[]): Promise<Map<number, readonly number[]>> {
+    const { table, number } = this.#membership
+    const ask = async (node: number): Promise<[number, readonly number[]]> => {
+      const after = kept.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
+      const all = after.map(({ shard }) => shard)
+      if (after.length === 0 || !reached.has(node)) return [node, all]
+      const answer = node === number ? this.#own.lacks(after) : this.#peers.ask(node, { kind: 'early', records: [], after }, lookDeadlineMs)
+      return [node, ((await answer.catch(() => all)) as number[] | null) ?? []]
+    }
+    return new Map(await Promise.all(table.nodes.map((one) => ask(one.number))))
+  }
+
+  /** The wall time until which an unreachable node may have written: until its silence was noticed. */
+  #mayWriteUntilMs(node: number): number {
     const membership = this.#membership
-    return membership.isAlive(node) || membership.unheardMs(node) < this.#own.quietMs + silentAfterMs
+    return membership.isAlive(node) ? Infinity : this.#clock.nowMs() - membership.unheardMs(node) + silentAfterMs
   }
 
   /** Assigns shards to nodes. `without`: shards for which no node remains. */
@@ -309,7 +343,9 @@ export class HiveHolders implements SeriesHolders {
     const without: number[] = []
     for (const shard of shards) {
       const { ready } = membership.table.rows[shard]!
-      const left = ready.filter((node) => !failures.has(node))
+      const unfailed = ready.filter((node) => !failures.has(node))
+      const whole = unfailed.filter((node) => view?.lacksKept.get(node)?.includes(shard) !== true)
+      const left = whole.length > 0 ? whole : unfailed
       const hearing = left.filter((one) => view?.cutOff.has(one) !== true)
       const node = this.#best(hearing.length > 0 ? hearing : left)
       if (node === undefined) {

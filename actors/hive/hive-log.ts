@@ -6,6 +6,7 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { appendAll } from '../../src/base/append-all.ts'
+import type { KeptId } from '../../protocols/bus/peer-message.ts'
 import { isRepeatable } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/appender.ts'
 import type { EarlyRecord } from '../storage-shard/operations.ts'
@@ -313,6 +314,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** The number of records that wait on this node's disk until the servers accept them. */
   get recordsKept(): number {
     return this.#spool?.records ?? 0
+  }
+
+  /** For each of these shards that has kept records, the last acknowledged one. */
+  async newestKept(shards: readonly number[]): Promise<KeptId[]> {
+    const ids = await Promise.all(shards.map(async (shard) => (await this.#spool?.newest(shard)) ?? null))
+    return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
 
   keepIn(spool: Spool, received: ReceivedRecords): void {

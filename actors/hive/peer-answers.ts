@@ -71,8 +71,7 @@ export class PeerAnswers {
         return this.#parts.own.ask(operation, request.question, request, gone)
       }
       case 'early':
-        await showEarly(this.#parts.workers, request.records)
-        return null
+        return showEarly(this.#parts.workers, request)
       case 'cleanTombstones':
       case 'snapshot':
         await this.#parts.obey(request)

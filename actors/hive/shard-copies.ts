@@ -101,12 +101,13 @@ export class ShardCopies {
     return this.#copies[shard]!.moves
   }
 
-  #roleIn({ ready, learning, partial }: TableRow): Role {
+  #roleIn({ ready, learning, partial = [] }: TableRow, held: Held): Role {
     const { membership } = this.#parts
     const { number } = membership
-    if (learning.includes(number)) return 'learning'
     if (ready.includes(number)) return 'ready'
-    if (partial?.includes(number) !== true) return 'none'
+    // A node that is to have both kinds begins with the partial copy, because a whole one needs a source. But it keeps an old copy, which may be the best one left
+    if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
+    if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
   }
 
@@ -124,7 +125,7 @@ export class ShardCopies {
       const held = this.#held(shard)
       if (owes(row, membership.number) && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
       if (this.isMoving(shard)) return
-      const next = nextStates[this.#roleIn(row)][held]
+      const next = nextStates[this.#roleIn(row, held)][held]
       const isCopying = next === 'making' || next === 'renewing'
       if (isCopying && this.#copies.filter((_, one) => this.isMoving(one)).length >= copiesAtOnceMax) return
       if (next !== 'idle' && next !== this.#copies[shard]!.state) this.#enter(shard, next)
@@ -224,12 +225,14 @@ export class ShardCopies {
     const startMs = clock.monotonicMs()
     const copy = this.#copies[shard]!
     const { isOutdated } = copy
+    const isPartial = !isOutdated && workers.holds(shard) && (await workers.askAbout([shard], operations.lacking, null)).flat().length > 0
     let until = 0
-    if (!workers.holds(shard) || isOutdated) {
+    if (!workers.holds(shard) || isOutdated || isPartial) {
       const from = membership.table.rows[shard]!.ready.find((node) => node !== membership.number && membership.isAlive(node))
       if (from === undefined) throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
       const made = await maker.make(shard, from, async () => {
-        if (isOutdated) await this.#drop(shard, true)
+        if (isPartial) await this.#dropSpare(shard)
+        else if (isOutdated) await this.#drop(shard, true)
         copy.isOutdated = false
       })
       // updates the end of the log
@@ -239,7 +242,7 @@ export class ShardCopies {
       until = made.until
     }
     // the copy may now belong to an old log, and must be replaced
-    if (!this.isInUse(shard)) return
+    if (!this.isInUse(shard) || copy.isOutdated) return
     // the servers may have lost records that the other node has only in memory: a copy without them must never replace that node's
     if (workers.receivedTo(shard) < until) {
       await this.#drop(shard, true)
@@ -276,11 +279,11 @@ export class ShardCopies {
     await this.#drop(shard, false)
   }
 
-  /** Drops a copy that the table does not name. The log must have all its records: if the servers have lost some, this copy may be the only one with them. */
+  /** Drops a partial copy, or one that the table does not name. The log must have all its records: if the servers have lost some, this copy may be the only one with them. */
   async #dropSpare(shard: number): Promise<void> {
     const { workers, hiveLog } = this.#parts
     const { end } = await hiveLog.refresh(shard)
-    if (end < workers.receivedTo(shard))
+    if (end < workers.receivedTo(shard) || !this.isInUse(shard))
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
     await this.#drop(shard, false)
   }

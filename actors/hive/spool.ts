@@ -6,9 +6,9 @@
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { widenLateWindow } from '../../protocols/bus/write-batch.ts'
-import type { EarlyRecord } from '../storage-shard/operations.ts'
-import type { AppendOutcome, Log } from '../../cluster/ports.ts'
+import { markKept } from '../../protocols/bus/write-batch.ts'
+import type { RecordId } from '../storage-shard/operations.ts'
+import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
 
 export type SpoolParts = Readonly<{
   /** The kept log, on this node's disk. */
@@ -18,8 +18,8 @@ export type SpoolParts = Readonly<{
   bytesMax: number
   shards: number
   send: Log['append']
-  /** Shows a record to queries before the servers deliver it. `keep` waits for this. */
-  show: (shard: number, record: EarlyRecord) => Promise<void>
+  /** Shows the kept records of a shard to queries before the servers deliver them. `keep` waits for this. */
+  show: (shard: number) => Promise<void>
   clock: Clock
   logger: Logger
 }>
@@ -40,6 +40,18 @@ type Place = {
   taken: { kept: number; offset: number }[]
   /** Grows when everything is to be sent once more. */
   turn: number
+  /** The last record whose writer was told that it is kept. */
+  newest: Promise<RecordId | null>
+}
+
+/** Never rejects: a record that cannot be read is reported when it is sent. */
+async function lastOf(log: Log, shard: number): Promise<RecordId | null> {
+  try {
+    for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard)))) return { publisher, sequence }
+  } catch {
+    return null
+  }
+  return null
 }
 
 export class Spool {
@@ -57,7 +69,7 @@ export class Spool {
     const { log, shards } = parts
     this.#places = Array.from({ length: shards }, (_, shard) => {
       const before = log.first(shard) - 1
-      return { sent: before, applied: before, coming: 0, taken: [], turn: 0 }
+      return { sent: before, applied: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, shard) }
     })
     for (let shard = 0; shard < shards; shard++) if (this.#waits(shard)) this.#begin(shard)
   }
@@ -95,7 +107,7 @@ export class Spool {
     const { log, bytes, bytesMax } = this.#parts
     if (bytes() > bytesMax) return { kind: 'full', why: `the servers of the hive are away, and ${bytes()} bytes wait for them` }
     // other nodes continue to write, so the samples of this record will arrive late
-    widenLateWindow(record, lateWindowMs)
+    markKept(record, lateWindowMs)
     const place = this.#places[shard]!
     const { turn } = place
     if (taken === null) place.coming++
@@ -109,12 +121,19 @@ export class Spool {
       this.#tellLater()
       this.#begin(shard)
     }
-    await this.show(shard, { ...id, bytes: record })
+    await this.#parts.show(shard)
+    place.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
     return outcome
   }
 
-  show(shard: number, record: EarlyRecord): Promise<void> {
-    return this.#parts.show(shard, record)
+  /** The last acknowledged record of a shard, unless copies have applied all. */
+  async newest(shard: number): Promise<RecordId | null> {
+    return this.isSettled(shard) ? null : this.#places[shard]!.newest
+  }
+
+  /** The records after an offset of the kept log that no copy has applied. */
+  unapplied(shard: number, after: number): AsyncIterable<LogRecord> {
+    return this.#parts.log.read(shard, Math.max(after, this.#places[shard]!.applied) + 1)
   }
 
   /** A copy has applied this record of the shared log, and all before it. */

@@ -6,10 +6,10 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { TableCopy } from './table-copy.ts'
 
 /**
- * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `silent`: the number of members that
+ * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `silent`: the members that
  * do not answer. `groups`: for each member without the table, the members with which it has contact.
  */
-export type FindOthers = () => Promise<Readonly<{ hearing: number; silent: number; groups: readonly (readonly number[])[] }>>
+export type FindOthers = () => Promise<Readonly<{ hearing: number; silent: readonly number[]; groups: readonly (readonly number[])[] }>>
 
 /** How often, in beats, the table is requested from the servers while there is no problem. */
 const lookEvery = 3
@@ -85,7 +85,7 @@ export class LostTable {
     // of several groups of members on servers without a table, the largest restores it
     const isElsewhere = hearing > 0 || groups.some((group) => !group.includes(this.#own) && isBefore(group, here))
     if (isElsewhere) this.#elsewhereMs = nowMs
-    if (isElsewhere || !here.includes(this.#own) || (silent > 0 && nowMs - this.#elsewhereMs < silentMsMax)) return
+    if (isElsewhere || !here.includes(this.#own) || (silent.length > 0 && nowMs - this.#elsewhereMs < silentMsMax)) return
     const table = copy.table!
     if (await copy.found({ ...table, revision: table.revision + revisionsAhead }))
       this.#logger.warn({ hive: table.hive }, 'The servers have lost the table of the hive: they get the one this node has kept')

@@ -1,58 +1,28 @@
-// A node's membership in the hive: it founds or joins one, sends a beat every second, and receives those of the others. The living node with the lowest number
+// A node's membership in the hive: it sends a beat every second, and receives those of the others. The living node with the lowest number
 // also plans: it assigns shards and work when nodes join, leave or fail. Two planners are harmless, because only one of them can replace a version of the table.
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import type { Logger } from '../../src/base/logger.ts'
-import { untilMark, type Clock, type Timer } from '../../src/ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
-import type { Random } from '../../src/ports/random.ts'
-import type { Bus, Table } from '../../cluster/ports.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
-import { planPartial, withPartial } from '../../cluster/placement/plan-partial.ts'
-import { planWork, workShares, workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, tableFormat, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import { readIdentity, writeIdentity, type Identity } from './identity.ts'
+import { planPartial, withoutPartial } from '../../cluster/placement/plan-partial.ts'
+import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
+import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipParts, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
 import { firstOf, type Membership } from './membership.ts'
-import { TableCopy } from './table-copy.ts'
+import type { TableCopy } from './table-copy.ts'
+import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
 
-export type MembershipOptions = Readonly<{
-  /** ‹data›/promhive. */
-  directory: string
-  /** Name of the hive on its NATS servers. */
-  hive: string
-  name: string
-  zone: string
-  /** Where others reach this node's HTTP server. */
-  address: string
-  /** The current address, and SHA-256 of the HTTP server's certificate, '' for none. Default: always `address`, without a certificate. */
-  reachedBy?: () => ReachedBy
-  /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
-  setDataAside: (() => Promise<void>) | null
-  /** Shards, and copies of each, of a hive that this node founds. */
-  shards: number
-  copies: number
-  /** Number of slots for work; default: as many as 64 nodes need. */
-  workSlots?: number
-}>
-type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
-export type MembershipParts = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
-
 const beatSubject = 'hive.beat'
-/** Every member answers on this subject, whether the servers have the table or not. */
-const hereSubject = 'hive.here'
-const hereMs = 1_000
 const beatEveryMs = 1_000
 /** How often the planner calculates the distribution of work while the nodes do not change. */
 const levelEveryMs = 30_000
 /** A node that fails may lose its samples of this time, because they wait to be written together. */
 const unwrittenMs = 3_000
-const joinDeadlineMs = 60_000
 const changeDeadlineMs = 30_000
 /** Clocks that are further apart are reported: samples of different nodes would not fit together. */
 const skewMaxMs = 1_000
-const nodesMax = 64
 
 export class NodeMembership implements Membership {
   readonly number: number
@@ -78,6 +48,7 @@ export class NodeMembership implements Membership {
   /** The state in which nothing had to be planned: the planner does not examine the same state every second. */
   #settled: Readonly<{ table: ClusterTable; there: string; untilMs: number }> | null = null
   readonly #lost: LostTable
+  readonly #unreached: UnreachedNodes
   #stopped = false
 
   private constructor(number: number, copy: TableCopy, options: MembershipOptions, parts: MembershipParts) {
@@ -88,6 +59,7 @@ export class NodeMembership implements Membership {
     this.#liveness = new Liveness(parts.clock, number)
     this.work = new OwnWork(number, parts.clock)
     this.#lost = new LostTable(number, copy, parts)
+    this.#unreached = new UnreachedNodes(parts.clock, parts.logger)
     this.#endings = [
       parts.bus.subscribe(beatSubject, ({ body }) => this.#hear(body as Beat)),
       parts.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
@@ -98,54 +70,9 @@ export class NodeMembership implements Membership {
     this.#beat()
   }
 
-  /** Founds a hive if the servers have none, joins an existing one, or returns to it as the same node. Throws with a reason if that is impossible. */
+  /** Throws as `join` does. */
   static async open(options: MembershipOptions, parts: MembershipParts): Promise<NodeMembership> {
-    const { directory } = options
-    makeDurableDirectory(parts.disk, directory)
-    const known = readIdentity(parts.disk, directory)
-    const copy = new TableCopy({ ...parts, path: `${directory}/table.json` }, known !== null)
-    if (known !== null && known.called !== options.hive)
-      throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
-    let found: ClusterTable | null
-    try {
-      found = await untilAvailable(parts, () => copy.refresh(), known !== null && copy.table !== null ? 0 : joinDeadlineMs)
-    } catch (thrown) {
-      // a member continues with its stored table
-      if (known === null || copy.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
-      parts.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
-      return new NodeMembership(known.number, copy, options, parts)
-    }
-    if (known !== null && found !== null && found.hive !== known.hive)
-      throw new PromhiveError(
-        'CONFIG_INVALID',
-        `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory`,
-      )
-    // a member continues as if the servers were unavailable, until it is known that the hive does not use other servers
-    if (found === null && known !== null && copy.table !== null) return new NodeMembership(known.number, copy, options, parts)
-    if (found === null && (await isAnybodyHere(parts))) {
-      parts.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
-      found = await untilAvailable(
-        parts,
-        async () => (await copy.refresh()) ?? fail('they have lost the table of the hive'),
-        joinDeadlineMs,
-      )
-    }
-    if (found === null) {
-      const first = firstTable(options, parts.random)
-      await untilAvailable(parts, () => copy.found(first), joinDeadlineMs)
-      await untilAvailable(parts, () => copy.refresh(), joinDeadlineMs)
-    }
-    let number = await enter(copy, options, known)
-    if (number === null) {
-      parts.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
-      await options.setDataAside!()
-      makeDurableDirectory(parts.disk, directory)
-      number = (await enter(copy, { ...options, setDataAside: null }, known))!
-    }
-    copy.keep()
-    writeIdentity(parts.disk, directory, { hive: copy.table!.hive, called: options.hive, number })
-    const name = nodeOf(copy.table!, number)?.name ?? options.name
-    if (name !== options.name) parts.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
+    const { number, copy } = await join(options, parts)
     return new NodeMembership(number, copy, options, parts)
   }
 
@@ -182,7 +109,7 @@ export class NodeMembership implements Membership {
   }
 
   findOthersBy(others: FindOthers): void {
-    this.#lost.others = others
+    this.#lost.others = this.#unreached.others = others
   }
 
   learn(table: ClusterTable): void {
@@ -247,7 +174,9 @@ export class NodeMembership implements Membership {
   promote(shard: number): Promise<void> {
     const { number } = this
     return this.#changeRow(shard, ({ ready, learning, ...row }) =>
-      learning.includes(number) ? { ...row, ready: [...ready, number], learning: learning.filter((node) => node !== number) } : null,
+      learning.includes(number)
+        ? withoutPartial({ ...row, ready: [...ready, number], learning: learning.filter((node) => node !== number) }, number)
+        : null,
     )
   }
 
@@ -260,14 +189,7 @@ export class NodeMembership implements Membership {
 
   giveWay(shard: number): Promise<void> {
     const { number } = this
-    return this.#changeRow(shard, (row) =>
-      row.partial?.includes(number) === true
-        ? withPartial(
-            row,
-            row.partial.filter((node) => node !== number),
-          )
-        : null,
-    )
+    return this.#changeRow(shard, (row) => (row.partial?.includes(number) === true ? withoutPartial(row, number) : null))
   }
 
   changeLogs(shard: number, step: (row: TableRow) => TableRow | null): Promise<void> {
@@ -333,6 +255,7 @@ export class NodeMembership implements Membership {
     this.#tell()
     this.#lookAround()
     void this.#lost.look()
+    void this.#unreached.look(this)
     void this.#tellAddress()
     void this.#plan()
     this.#timer = this.#parts.clock.after(untilMark(this.#parts.clock, beatEveryMs), () => this.#beat())
@@ -362,6 +285,7 @@ export class NodeMembership implements Membership {
     // these servers have no table of the hive, so beats received here say nothing about members on other servers
     if (this.#copy.isMissing) return this.#lost.hear(beat.number)
     this.#liveness.hear(beat)
+    this.#unreached.hear(beat.number)
     const skewMs = this.#liveness.skewMs(beat.number)
     const isSkewed = beat.number !== this.number && Math.abs(skewMs) > skewMaxMs
     if (isSkewed === this.#skewed.has(beat.number)) return
@@ -382,7 +306,9 @@ export class NodeMembership implements Membership {
   #there(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(({ number }) => `${number}:${this.configurationOf(number)}:${this.#unseenOf(number).join('\xff')}`)
+      .map(
+        ({ number }) => `${number}:${this.#unreached.has(number)}:${this.configurationOf(number)}:${this.#unseenOf(number).join('\xff')}`,
+      )
       .join()
   }
 
@@ -396,6 +322,7 @@ export class NodeMembership implements Membership {
     const sharing = table.nodes.filter(
       ({ number, state }) =>
         state !== 'left' &&
+        !this.#unreached.has(number) &&
         (number === this.number ? !isOff : this.isAlive(number) && this.#liveness.configurationOf(number) === this.#configuration),
     )
     this.work.update(
@@ -503,91 +430,5 @@ export class NodeMembership implements Membership {
       ? table.nodes.map((node): ClusterNode => (isEmpty(node) ? { ...node, state: 'left' } : node))
       : table.nodes
     return rows === table.rows && work === table.work && nodes === table.nodes ? null : { rows, work, nodes }
-  }
-}
-
-function firstTable({ shards, copies, workSlots = slotsDefault }: MembershipOptions, random: Random): ClusterTable {
-  const hex = (count: number): string => Array.from(random.bytes(count), (byte) => byte.toString(16).padStart(2, '0')).join('')
-  return {
-    format: tableFormat,
-    revision: 1,
-    hive: hex(8),
-    secret: hex(32),
-    copies,
-    nodes: [],
-    rows: Array.from({ length: shards }, () => ({ ready: [], learning: [] })),
-    work: Array.from({ length: workSlots }, () => 0),
-  }
-}
-
-function reachedBy({ address, reachedBy: now }: MembershipOptions): ReachedBy {
-  return now?.() ?? { address, certificate: '' }
-}
-
-/**
- * Adds this node to the table, or updates its entry. The first node has a copy of every shard from the start.
- * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
- */
-async function enter(copy: TableCopy, options: MembershipOptions, known: Identity | null): Promise<number | null> {
-  const { name, zone } = options
-  const { address, certificate } = reachedBy(options)
-  let number = known?.number ?? 0
-  let isTooLate = false
-  await copy.change((table) => {
-    // the node may already have an entry, if it missed the answer or lost its disk: with a second number, the first one's shards would have no node
-    const before =
-      known === null
-        ? table.nodes.find((one) => one.name === name && one.address === address && one.state !== 'left')
-        : nodeOf(table, number)
-    isTooLate = known === null && options.setDataAside !== null && before === undefined && table.nodes.length > 0
-    if (isTooLate) return null
-    if (before !== undefined) number = before.number
-    if (before === undefined && table.nodes.length >= nodesMax)
-      throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${table.hive}: it has ${nodesMax} nodes, the most there may be`)
-    if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, ...table.nodes.map((node) => node.number)))
-    const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && node.state !== 'left')
-    const state = before?.state === 'draining' ? 'draining' : 'member'
-    const node: ClusterNode = { number, name: isTaken ? `${name}-${number}` : name, zone, address, certificate, state }
-    if (before !== undefined && JSON.stringify(before) === JSON.stringify(node)) return null
-    const isFirst = table.nodes.length === 0
-    return {
-      nodes: [...table.nodes.filter((other) => other.number !== number), node].sort((a, b) => a.number - b.number),
-      ...(isFirst && { rows: table.rows.map(() => ({ ready: [number], learning: [] })), work: table.work.map(() => number) }),
-    }
-  }, joinDeadlineMs)
-  return isTooLate ? null : number
-}
-
-/** Whether members of the hive are connected to these servers, which may have no table. If there are none, the servers answer immediately. */
-async function isAnybodyHere({ bus }: MembershipParts): Promise<boolean> {
-  try {
-    await bus.request(hereSubject, { body: null }, hereMs)
-    return true
-  } catch (thrown) {
-    // UNAVAILABLE: no member listens; another error: one listens but does not answer
-    if (thrown instanceof PromhiveError) return thrown.code !== 'UNAVAILABLE'
-    throw thrown
-  }
-}
-
-function fail(why: string): never {
-  throw new PromhiveError('UNAVAILABLE', why)
-}
-
-async function untilAvailable<T>(
-  { clock, logger }: Pick<MembershipParts, 'clock' | 'logger'>,
-  work: () => Promise<T>,
-  deadlineMs: number,
-): Promise<T> {
-  const endMs = clock.monotonicMs() + deadlineMs
-  for (let told = ''; ;) {
-    try {
-      return await work()
-    } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
-      if (thrown.message !== told) logger.warn({ why: thrown.message }, 'The servers of the hive are not ready for this node, which waits')
-      told = thrown.message
-      await clock.sleep(beatEveryMs)
-    }
   }
 }

@@ -47,6 +47,7 @@ export type RuleManagerParts = Readonly<{
 const sliceMs = 5
 /** Longest time between the death of a node and the takeover of its groups. */
 const takeoverMs = 8_000
+const expiringEveryMs = 5_000
 
 /** `actor` is null before the manager starts, because slots count from the start. After a failure, the machine gets a new state. */
 type Running = {
@@ -71,6 +72,7 @@ export class RuleManager {
   /** The latest options, with the groups of all nodes. */
   #options: RuleManagerOptions | null = null
   readonly #unshare: (() => void) | undefined
+  #expiring: Timer | null = null
   #started = false
   #stopped = false
 
@@ -113,12 +115,26 @@ export class RuleManager {
   start(): void {
     this.#started = true
     for (const group of this.#groups.values()) this.#run(group)
+    if (this.#parts.share !== undefined && this.#expiring === null) this.#sendExpiringLater()
+  }
+
+  /** In a hive, an evaluation may wait for other nodes for longer than its alerts are valid. */
+  #sendExpiringLater(): void {
+    const { clock } = this.#parts
+    const startMs = clock.monotonicMs()
+    if (this.#stopped) return
+    this.#expiring = clock.after(expiringEveryMs, () => {
+      // after this node has stood still, another one may have ended the alerts
+      if (clock.monotonicMs() - startMs < 2 * expiringEveryMs) for (const { state } of this.#groups.values()) state.sendExpiring()
+      this.#sendExpiringLater()
+    })
   }
 
   /** Stops all groups, and cancels running queries. Series are not ended, because they continue after a restart. */
   stop(): Promise<void> {
     this.#stopped = true
     this.#unshare?.()
+    this.#expiring?.cancel()
     for (const timer of this.#leaving) timer.cancel()
     this.#leaving.clear()
     for (const { state } of this.#groups.values()) state.cancel()

@@ -10,7 +10,7 @@ import { ExemplarRing } from '../../src/tsdb/head/exemplars.ts'
 import { Head, type HeadOptions } from '../../src/tsdb/head/head.ts'
 import { headPart, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
 import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
-import type { EarlyRecord } from './operations.ts'
+import type { EarlyRecord, RecordId } from './operations.ts'
 import { countsLength, Shard } from './shard.ts'
 
 const labels = new ByteWriter(1024)
@@ -25,6 +25,11 @@ export class EarlyRecords {
   constructor(disk: Disk, options: HeadOptions) {
     this.#disk = disk
     this.#options = options
+  }
+
+  /** Whether queries see a record. */
+  has(main: Shard, { publisher, sequence }: RecordId): boolean {
+    return main.hasPassed(publisher, sequence) || this.#shards.get(main.id)?.hasPassed(publisher, sequence) === true
   }
 
   /** @param main the shard that follows the log: it knows the series that were announced before. */

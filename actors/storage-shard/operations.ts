@@ -58,7 +58,8 @@ export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>
 export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
 export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: readonly Exemplar[] }>
 
-export type EarlyRecord = Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }>
+export type RecordId = Readonly<{ publisher: number; sequence: number }>
+export type EarlyRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 
 export interface Operation<Q, A> {
   readonly name: string
@@ -108,8 +109,8 @@ export const operations = {
   snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
   /** Hard links to the files of a shard and its blocks in a directory, as a start after a crash would find them. */
   linkShard: operation<Readonly<{ shard: number; directory: string }>, readonly CopiedFile[]>('linkShard'),
-  /** Shows a record to queries before the log delivers it. */
-  showEarly: operation<Readonly<{ shard: number; record: EarlyRecord }>, null>('showEarly'),
+  /** Shows records to queries before the log delivers them. False: there is no copy, or it lacks a record that `after` names, and nothing was done. */
+  showEarly: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly EarlyRecord[] }>, boolean>('showEarly'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
   /** The time range of the samples after a record of a shard's log. */

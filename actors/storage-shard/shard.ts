@@ -18,7 +18,7 @@ import { readInOrder } from '../../src/tsdb/head/read.ts'
 import type { ShardState } from '../../src/tsdb/head/snapshot.ts'
 import { selectSeries } from '../../src/tsdb/head/select.ts'
 import { AnnouncementReader } from '../../protocols/bus/announcements.ts'
-import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
+import { BatchColumns, decodeWriteBatch, wasKept } from '../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { HistogramOrder } from './histogram-order.ts'
@@ -162,7 +162,7 @@ export class Shard {
   #hasSkipped = false
   /** Whether a message has said since then that samples are dropped. */
   #hasToldOfLack = false
-  /** Samples before this time may be missing here, although the log had them. Infinity: the next record determines this time. */
+  /** Samples before this time may be missing here, although the log had them. Infinity: the next record that has not waited on a disk determines this time. */
   lacksUntilMs = -Infinity
   /** Records that could not be decoded. */
   undecodable = 0
@@ -197,7 +197,7 @@ export class Shard {
       return
     }
     this.#oldestMs = Infinity
-    if (this.lacksUntilMs === Infinity) this.lacksUntilMs = batch.appendedMs
+    if (this.lacksUntilMs === Infinity && !wasKept(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
     // one bound for the whole record: when a sender catches up, its newest samples of one series must not make its samples of the next one too old
     const aheadMs = this.maxTime - batch.appendedMs

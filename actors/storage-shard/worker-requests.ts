@@ -244,10 +244,11 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       await cuts.snapshotTo(directory, skipHead ? [] : [...shards.values()])
       return done
     },
-    showEarly: ({ shard, record }) => {
+    showEarly: ({ shard, after, records }) => {
       const main = shards.get(shard)
-      if (main !== undefined) state.early.apply(main, record)
-      return done
+      if (main === undefined || !after.every((id) => state.early.has(main, id))) return { body: false }
+      for (const record of records) state.early.apply(main, record)
+      return { body: true }
     },
     linkShard: ({ shard, directory }) => ({
       body: [...linkShardFiles(state.ports.disk, state.setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)],

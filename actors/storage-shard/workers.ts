@@ -243,6 +243,8 @@ export class StorageWorkers {
       if (running.shards.get(shard) !== held) return
       held.log = inLog
       held.applied = inLog - 1
+      // the copy lacks the records of earlier logs, which the snapshot at the beginning of this log must say
+      this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
       this.#send(running, { kind: 'replaced', shard, first: inLog })
     }
     await this.#catchUp(running, shard, opened)

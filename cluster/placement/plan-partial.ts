@@ -39,6 +39,10 @@ export function planPartial(
   return planned.some((row, shard) => row !== rows[shard]) ? planned : rows
 }
 
-export function withPartial(row: TableRow, partial: readonly number[]): TableRow {
+export function withoutPartial(row: TableRow, node: number): TableRow {
+  return withPartial(row, row.partial?.filter((one) => one !== node) ?? [])
+}
+
+function withPartial(row: TableRow, partial: readonly number[]): TableRow {
   return { ...row, partial: partial.length === 0 ? undefined : partial }
 }

@@ -23,8 +23,7 @@ export type PeerRequest =
       /** A partial copy may answer, because no node with a whole one does. */
       isPartial?: boolean
     }>
-  /** Records that their writer keeps while the log is away. */
-  | Readonly<{ kind: 'early'; records: KeptRecords }>
+  | EarlyRequest
   /** An administrator's order to the whole hive, of which each node does its part. */
   | AdminOrder
   /** Makes a copy of a shard's files that does not change while it is fetched. */
@@ -61,6 +60,8 @@ export type PeerView = Readonly<{
   isForgotten?: readonly boolean[]
   /** For each shard: the wall time until which the node's copy has all records; 0 if unknown. Missing in answers of older versions. */
   completeMs?: readonly number[]
+  /** The newest record that the node keeps for each shard, where copies have yet to apply it. Missing in answers of older versions. */
+  kept?: readonly KeptId[]
   /** When the servers last answered this node, which older versions take for `completeMs`. */
   heardMs?: number
   /** The members with which the node has contact, if its servers have no table of the hive. */
@@ -69,10 +70,18 @@ export type PeerView = Readonly<{
   table: Uint8Array | null
 }>
 
-export type KeptRecords = readonly Readonly<{
-  shard: number
-  record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }>
-}>[]
+/** Names a record that its writer keeps while the log is away. */
+export type KeptId = Readonly<{ shard: number; publisher: number; sequence: number }>
+
+/**
+ * Has kept records shown to queries. A copy takes none if it lacks one of the records that `after` names; the answer lists these shards.
+ * Older versions send no `after`, and answer null.
+ */
+export type EarlyRequest = Readonly<{
+  kind: 'early'
+  records: readonly Readonly<{ shard: number; record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }> }>[]
+  after?: readonly KeptId[]
+}>
 
 /** For the bucket: has all samples of some shards in [startMs, endMs) written as blocks, which are then fetched like a copy. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly number[]; startMs: number; endMs: number }>

@@ -3,7 +3,7 @@
 //   ┌ header 64 B ┬ values ┬ times ┬ refs ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┬ start times ┐
 //
 //   header   0 u32 magic "PWB2"   4 u32 flags (1: times are plain f64[n], 2: refs are plain u32[n], 4: stale series are to be cut,
-//                  8: announcements are dated)   8 u32 samples n
+//                  8: announcements are dated, 16: the record has waited on its writer's disk)   8 u32 samples n
 //           12 u32 value bytes   16 f64 appendedMs   24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 start time bytes
 //           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
 //   values, times, refs   packed, see batch-columns.ts
@@ -32,6 +32,7 @@ const timesArePlain = 1
 const refsArePlain = 2
 const cutsStaleSeries = 4
 const announcementsAreDated = 8
+const hasWaited = 16
 
 /** Memory for the columns of one batch after the other. */
 export class BatchColumns {
@@ -52,11 +53,18 @@ export class BatchColumns {
 /** Memory for packed columns, until the size of the record is known. All builders share it, because packing is never interrupted. */
 const packing = new ByteWriter(4096)
 
-/** Increases the out-of-order window of a record that was stored on disk, because its samples arrive late. */
-export function widenLateWindow(record: Uint8Array, windowMs: number): void {
+/** Marks a record that waits on its writer's disk, and increases its out-of-order window, because its samples arrive late. */
+export function markKept(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  if (record.length >= headerBytes && view.getUint32(0, true) === magic)
-    view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
+  if (record.length < headerBytes || view.getUint32(0, true) !== magic) return
+  view.setUint32(4, view.getUint32(4, true) | hasWaited, true)
+  view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
+}
+
+/** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
+export function wasKept(record: Uint8Array): boolean {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & hasWaited) !== 0
 }
 
 /** Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing. */

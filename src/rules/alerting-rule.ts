@@ -323,6 +323,20 @@ export class AlertingRule {
     return out
   }
 
+  /** Returns the firing alerts that Alertmanagers will soon take for resolved, and extends their validity. */
+  takeExpiring(nowMs: number, resendDelayMs: number, intervalMs: number): Alert[] {
+    const stepMs = Math.max(resendDelayMs, intervalMs)
+    const out: Alert[] = []
+    for (const alert of this.active.values()) {
+      const leftMs = (alert.validUntilMs ?? 0) - nowMs
+      // evaluations that are in time send an alert again when at least two steps are left
+      if (alert.state !== 'firing' || leftMs <= 0 || leftMs > 1.5 * stepMs) continue
+      alert.validUntilMs = nowMs + 4 * stepMs
+      out.push({ ...alert })
+    }
+    return out
+  }
+
   /** Moves all times of the alerts along when the wall clock was set, so that their durations stay the same. */
   clockWasSet(byMs: number): void {
     for (const alert of this.active.values()) {

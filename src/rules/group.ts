@@ -92,6 +92,8 @@ type Rule = {
   lacksAlerts: boolean
   /** Whether another node may have left series of this rule that have yet to be ended. */
   hasLeftSeries: boolean
+  /** Whether the last evaluation failed, for another reason than missing samples. */
+  isBroken: boolean
   written: WrittenSeriesSet
   health: RuleHealth
   lastError: string
@@ -131,6 +133,7 @@ function openRules(
       lackedMs: -Infinity,
       lacksAlerts: false,
       hasLeftSeries: false,
+      isBroken: false,
       written: new WrittenSeriesSet(),
       health: 'unknown',
       lastError: '',
@@ -243,6 +246,15 @@ export class GroupState {
     }
   }
 
+  /** Keeps alerts firing while evaluations are late because they wait for samples. Those of a rule that fails for another reason expire, as on a lone node. */
+  sendExpiring(): void {
+    const { notify, flags, nowMs } = this.#environment
+    for (const { alerting, query, isBroken } of this.#stopped ? [] : this.#rules) {
+      const expiring = alerting === null || isBroken ? [] : alerting.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs)
+      if (expiring.length > 0) notify(query, expiring)
+    }
+  }
+
   #followClock(leadMs: number): void {
     const byMs = Math.round(leadMs - (this.#clockLeadMs ?? leadMs))
     this.#clockLeadMs = leadMs
@@ -298,9 +310,11 @@ export class GroupState {
     let samples = 0
     try {
       samples = await this.#runRule(rule, slotMs, span)
+      rule.isBroken = false
     } catch (thrown) {
       this.#failed(rule, messageOf(thrown))
-      if (thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE') this.hasLacked = true
+      rule.isBroken = !(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')
+      this.hasLacked ||= !rule.isBroken
       metrics.evaluationFailures.labels(this.key).inc()
       const isCanceled = thrown instanceof PromhiveError && thrown.code === 'QUERY_CANCELED'
       const told = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
@@ -403,11 +417,13 @@ export class GroupState {
   /** The last slot that another node has evaluated completely, judged by the series it wrote; null if unknown. Rejects as queries do. */
   async lastSlot(sinceMs: number): Promise<number | null> {
     const { selectLast, nowMs } = this.#environment
-    this.hasLacked = false
     const offsetMs = this.#queryOffsetMs()
     const recording = this.#rules.flatMap(({ alerting, options, labels }) => (alerting === null ? [{ name: options.name, labels }] : []))
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }
+    // this stays if the look fails
+    this.hasLacked = true
     const last = await lastWrittenMs(recording, range, selectLast, this.#abort.signal)
+    this.hasLacked = false
     return last === null ? null : last + offsetMs
   }
 

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { laterKinds, type Fault } from '../../src/server/simulation/faults.ts'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes.ts'
-import { planOf } from '../../src/server/simulation/plan.ts'
+import { planOf, planOfLength } from '../../src/server/simulation/plan.ts'
 
 const isLong = process.env['LONG'] === '1'
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 8))
@@ -63,6 +63,13 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
   'a rule group that had waited for samples twice counted as too slow, and left out a slot': {
     seed: 2073,
     faults: [{ kind: 'node is cut off together with its NATS server', who: 'a', shard: 0, degree: 0.94, atMs: 16_771, forMs: 46_477 }],
+  },
+  'a copy had missed a record, whose log then had no leader, and the node that had acknowledged it crashed': {
+    seed: 9305782,
+    faults: [
+      { kind: 'node is cut off together with its NATS server', who: 'b', shard: 2, degree: 0.85, atMs: 28_750, forMs: 709 },
+      { kind: 'node crashes', who: 'a', atMs: 30_350, forMs: 8_994 },
+    ],
   },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
@@ -345,7 +352,7 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
 /** What else a seed decides changes with the program, so that one without a list of faults is hardly more than any other seed. */
 const tried = Object.entries(found).filter(([, { faults }]) => isLong || faults !== undefined)
 it.each(tried)('no longer: %s', { timeout }, async (_, { seed, isSending = false, faults }) => {
-  const planned = planOf(seed)
+  const planned = planOfLength(seed)
   // kinds of faults that came later are no part of what was found
   const plan = { ...planned, faults: planned.faults.filter(({ kind }) => !laterKinds.includes(kind)), isSending }
   const whole = faults?.map((fault): Fault => ({

@@ -92,6 +92,7 @@ export class MemberStorage implements HivePart {
   readonly #news: AppliedNews
   readonly #peers: Peers
   #copies: ShardCopies | null = null
+  #spool: Spool | null = null
   #early: EarlySender | null = null
   readonly #changes: LogChanges
   #workers: StorageWorkers | null = null
@@ -167,19 +168,17 @@ export class MemberStorage implements HivePart {
     )
     const kept = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
     this.#received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
-    this.#log.keepIn(
-      new Spool({
-        log: kept,
-        bytes: () => kept.size().bytes,
-        bytesMax: keptBytesMax,
-        shards: membership.table.rows.length,
-        send: (shard, record, id) => this.#log.send(shard, record, id),
-        show: (shard, record) => this.#early?.send(shard, record) ?? Promise.resolve(),
-        clock,
-        logger,
-      }),
-      this.#received,
-    )
+    this.#spool = new Spool({
+      log: kept,
+      bytes: () => kept.size().bytes,
+      bytesMax: keptBytesMax,
+      shards: membership.table.rows.length,
+      send: (shard, record, id) => this.#log.send(shard, record, id),
+      show: (shard) => this.#early?.send(shard) ?? Promise.resolve(),
+      clock,
+      logger,
+    })
+    this.#log.keepIn(this.#spool, this.#received)
     const failed = looks.find((look) => look.status === 'rejected')
     if (failed !== undefined)
       logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
@@ -271,7 +270,7 @@ export class MemberStorage implements HivePart {
     for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
     return {
       hearing: found.filter(({ isCutOff }) => !isCutOff).length,
-      silent: others.length - found.length,
+      silent: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
       groups: found.flatMap(({ here }) => (here === undefined ? [] : [here])),
     }
   }
@@ -304,7 +303,7 @@ export class MemberStorage implements HivePart {
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the first one of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
-    this.#early = new EarlySender({ workers, peers, membership, clock })
+    this.#early = new EarlySender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) copies.renew(shard)
     const baseOf: PeerAnswersParts['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
     const onPlaced = async (): Promise<void> => void (await workers.askAll(operations.maintain, null))
@@ -438,6 +437,7 @@ export class MemberStorage implements HivePart {
   stop(): void {
     this.#changes.stop()
     this.#copies?.stop()
+    this.#early?.stop()
     this.#gone?.stop()
     this.#brought?.stop()
     this.#trimming?.stop()

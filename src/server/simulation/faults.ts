@@ -217,10 +217,18 @@ export const laterKinds: readonly FaultKind[] = [
   'nodes move to other NATS servers',
   'node is cut off together with its NATS server',
 ]
+/** Kinds after which the others replace the copies of a node, if they last for a minute. */
+export const absenceKinds: readonly FaultKind[] = [
+  'node crashes',
+  'node stands still',
+  'node is cut off from everyone',
+  'node is cut off together with its NATS server',
+  'more nodes crash than there are copies',
+]
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter((kind) => !laterKinds.includes(kind))
 const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
 
-/** Draws faults between two moments. All faults are over at the end. */
+/** Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are given. */
 export function drawFaults(
   rng: Rng,
   count: number,
@@ -228,13 +236,14 @@ export function drawFaults(
   untilMs: number,
   shards: number,
   among: readonly FaultKind[] = kindNames,
+  longMs = 60_000,
 ): Fault[] {
   const faults = Array.from({ length: count }, (): Fault => {
     const kind = among[rng.below(among.length)]!
     const machines: readonly string[] = aboutAlertmanagers.includes(kind) ? alertmanagers : nodeNames
     const at = rng.below(machines.length)
     const atMs = Math.round(fromMs + rng.next() * (untilMs - fromMs) * 0.9)
-    const mostMs = Math.min(untilMs - atMs, rng.chance(laterKinds.includes(kind) ? 0.7 : 0.2) ? 60_000 : 15_000)
+    const mostMs = Math.min(untilMs - atMs, rng.chance(among === kindNames ? 0.2 : 0.7) ? longMs : 15_000)
     return {
       kind,
       atMs,

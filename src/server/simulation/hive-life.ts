@@ -8,7 +8,7 @@ import { calm, nodeNames, printFault, scheduleFaults } from './faults.ts'
 import { HiveWorld } from './hive-world.ts'
 import type { Mistake } from './mistakes.ts'
 import type { HivePlan } from './plan.ts'
-import { judge } from './promises.ts'
+import { isExcused, judge } from './promises.ts'
 import { Receiver } from './receiver.ts'
 import { Workload, type Broken } from './workload.ts'
 
@@ -39,7 +39,7 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
   const world = new HiveWorld(rng.fork(), { ...plan, ...(mistake !== undefined && { mistake }) })
   calm(world)
   for (const fault of plan.faults) world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
-  const workload = new Workload(world, rng.fork(), plan.outages)
+  const workload = new Workload(world, rng.fork(), plan.outages, plan.snapshotEveryMs === undefined ? undefined : plan.endMs)
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
   // The receiver is away while the first host is
   if (receiver !== null)
@@ -56,7 +56,7 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
-    broken.push(...workload.broken, ...(await judge(world, workload, plan, receiver)))
+    broken.push(...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver)))
   } catch (thrown) {
     broken.push({
       promise: `the simulation cannot go on: ${thrown instanceof Error ? thrown.stack : messageOf(thrown)}`,

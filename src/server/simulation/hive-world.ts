@@ -47,6 +47,8 @@ export type HiveWorldOptions = Readonly<{
   chunkRangeMs: number
   isSending?: boolean
   mistake?: Mistake
+  /** Logs are trimmed after snapshots. Default: as in a server. */
+  snapshotEveryMs?: number
   /** How long nodes keep samples. Default: for ever. */
   retentionMs?: number
   /** Opens the history of a node, where the hive has a bucket. */
@@ -236,7 +238,7 @@ export class HiveWorld {
     }
     const wired = this.#mistake.connection(machine.connection(connection), name)
     const parts = { ...wired, disk: this.#mistake.disk(disk), clock, random, logger, http }
-    const { shards, chunkRangeMs, retentionMs = 0, openHistory } = this.#options
+    const { shards, chunkRangeMs, retentionMs = 0, snapshotEveryMs, openHistory } = this.#options
     const membership = await NodeMembership.open(
       {
         directory: '/data/promhive',
@@ -265,6 +267,7 @@ export class HiveWorld {
           ...smallWorld,
           blocks: { ...smallWorld.blocks, retentionMs },
           chunkRangeMs,
+          ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
           shards: membership.table.rows.length,
         },
         {

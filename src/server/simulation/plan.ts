@@ -1,7 +1,7 @@
 // Plans a simulated run from a seed: when hosts fail, and which faults the hive has.
 import { seededRng } from '../../base/rng.ts'
 import { hosts } from './configuration.ts'
-import { drawFaults, laterKinds, type Fault } from './faults.ts'
+import { absenceKinds, drawFaults, laterKinds, type Fault } from './faults.ts'
 import type { Outage } from './workload.ts'
 
 export type HivePlan = Readonly<{
@@ -14,6 +14,8 @@ export type HivePlan = Readonly<{
   endMs: number
   /** Whether nodes have `remote_write` to a receiver. */
   isSending?: boolean
+  /** Given in runs with long absences: the logs then soon lack their oldest records, and queries read all samples. */
+  snapshotEveryMs?: number
 }>
 
 const firstFaultMs = 15_000
@@ -22,11 +24,31 @@ const quietMs = 40_000
 /** How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported. */
 const longQuietMs = 100_000
 const laterSeed = 0x1a7e * 2 ** 32
+const absencesSeed = 0xab5e * 2 ** 32
+/** The share of seeds in which nodes are away for long enough to have their copies replaced. */
+const absencesShare = 0.1
+const absencesForMs = 180_000
 
-/** @param hours virtual time with faults; default: about a minute. */
+/** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
+  if (hours > 0) return planOfLength(seed, hours * 3_600_000)
+  return seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+}
+
+/** The usual faults, and after them some long absences of nodes. */
+export function absencesPlan(seed: number): HivePlan {
+  const plan = planOfLength(seed)
+  const rng = seededRng(seed + absencesSeed).fork()
+  const fromMs = 40_000
+  const healedMs = fromMs + absencesForMs
+  const absences = drawFaults(rng, 2 + rng.below(3), fromMs, healedMs, plan.shards, absenceKinds, absencesForMs)
+  const faults = [...plan.faults, ...absences].sort((a, b) => a.atMs - b.atMs)
+  return { ...plan, faults, healedMs, endMs: healedMs + longQuietMs, snapshotEveryMs: 15_000 }
+}
+
+/** @param forMs virtual time with faults. */
+export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   const rng = seededRng(seed)
-  const forMs = hours > 0 ? hours * 3_600_000 : faultsForMs
   const healedMs = firstFaultMs + forMs
   const shards = 4
   const count = rng.chance(0.05) ? 0 : Math.round((1 + rng.below(6)) * (forMs / faultsForMs))

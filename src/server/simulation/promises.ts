@@ -31,6 +31,14 @@ const apartKinds: readonly FaultKind[] = [
   'NATS is away',
 ]
 
+const serverlessKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage']
+const cutOffKinds: readonly FaultKind[] = [
+  'node is cut off from NATS',
+  'node is cut off from everyone',
+  'two nodes are cut off from NATS and the others',
+]
+const aloneKinds: readonly FaultKind[] = ['node is cut off from everyone', 'node is cut off together with its NATS server']
+
 /** Faults that concern two nodes in the same way. */
 const pairKinds: readonly FaultKind[] = ['more nodes crash than there are copies', 'two nodes are cut off from NATS and the others']
 
@@ -197,6 +205,22 @@ function isSomebodyThere({ faults }: HivePlan, atMs: number): boolean {
           ((awayKinds.includes(kind) && fromMs + forMs > atMs) || kind === 'a node is drained'),
       ),
   )
+}
+
+/** Alertmanagers end an alert that nobody sends again. No hive prevents this while each of its nodes is away, or is alone and cannot know that the others are. */
+export function isExcused({ faults }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
+  const isUnattended = (atMs: number): boolean => {
+    const now = faults.filter(({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'))
+    const has = (name: string, kinds: readonly FaultKind[]): boolean =>
+      now.some(({ kind, who, other }) => kinds.includes(kind) && (who === name || (pairKinds.includes(kind) && other === name)))
+    const running = nodeNames.filter((name) => !has(name, awayKinds))
+    const working = running.filter((name) => !has(name, ['a node is drained']))
+    const hasNoServer = (name: string): boolean => now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, cutOffKinds)
+    const isAlone = (name: string): boolean => has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
+    return running.length < nodeNames.length && working.every((name) => hasNoServer(name) && isAlone(name))
+  }
+  const seconds = Array.from({ length: (validMs + evaluationMs) / 1000 }, (_, i) => endMs! - i * 1000)
+  return isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs
 }
 
 /** Whether several nodes are away or cannot hear or reach each other. Then nobody may notice a missing node, or its substitute may lack a shard and evaluate too late. */

@@ -7,7 +7,7 @@ import { hosts, intervalMs, registered, registry } from './configuration.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 
 /** A broken promise. `atMs`: the time to which it refers, from the start of the simulation; null: the end. */
-export type Broken = Readonly<{ promise: string; atMs: number | null }>
+export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd?: true }>
 /** A time in which a host does not answer. */
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
 export type Scrape = Readonly<{ atMs: number; by: string }>
@@ -27,7 +27,6 @@ const seenMs = intervalMs + 2_000
 const toldLateMsMax = 20_000
 const retryMs = 500
 const readDelayMs = 10_000
-const readWindowMs = 20_000
 
 export class Workload {
   readonly scrapes = new Map<string, Scrape[]>(hosts.map((host) => [host, []]))
@@ -40,10 +39,13 @@ export class Workload {
   readonly #world: HiveWorld
   readonly #rng: Rng
   readonly #outages: readonly Outage[]
+  readonly #readWindowMs: number
   readonly #handles = new WeakMap<HiveNode, Map<string, number>>()
   #isOver = false
 
-  constructor(world: HiveWorld, rng: Rng, outages: readonly Outage[]) {
+  /** @param readWindowMs the range in which readers count samples. */
+  constructor(world: HiveWorld, rng: Rng, outages: readonly Outage[], readWindowMs = 20_000) {
+    this.#readWindowMs = readWindowMs
     this.#world = world
     this.#rng = rng
     this.#outages = outages
@@ -100,7 +102,7 @@ export class Workload {
       // The end of an outage may be reported when the next one has just begun. In this case the rule has seen a sample from the time in between
       const endedMs = atMs - Math.min(toldLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
       if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - seenMs))
-        this.#tell(`${from} tells the pager that ${instance} is back, and it is down`)
+        this.broken.push({ promise: `${from} tells the pager that ${instance} is back, and it is down`, atMs, isFalseEnd: true })
       this.#world.say(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
     }
     return { status: isRefused ? 500 : 200 }
@@ -170,18 +172,20 @@ export class Workload {
     const beganMs = clock.monotonicMs()
     const nowMs = clock.nowMs()
     const untilMs = nowMs - readDelayMs
+    const readWindowMs = this.#readWindowMs
     const query = `count_over_time(written[${readWindowMs / 1000}s] offset ${readDelayMs / 1000}s) or last_over_time(written[5m])`
     const [counts, lasts] = await Promise.all(
       query.split(' or ').map((one) => node.roles.queries.ruleQuery(one, nowMs, new Cancel()).catch(() => null)),
     )
     if (counts === null || lasts === null || counts === undefined || lasts === undefined) return
     this.reads++
-    // An incomplete answer must say so
-    const isPartial = counts.lacks !== undefined || lasts.lacks !== undefined
-    if (isPartial) this.partialReads++
+    if (counts.lacks !== undefined || lasts.lacks !== undefined) this.partialReads++
     for (const client of clients) {
       const samples = this.written.get(client)!
-      const readable = samples.filter(({ ackedMs, isPending }) => !isPartial && ackedMs <= beganMs && !isPending)
+      // An incomplete answer must say so
+      const owedBy = ({ lacks }: typeof counts): Written[] =>
+        lacks === undefined ? samples.filter(({ ackedMs, isPending }) => ackedMs <= beganMs && !isPending) : []
+      const readable = owedBy(counts)
       const within = (some: readonly Written[]): number =>
         some.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length
       const valueIn = ({ labels, values }: typeof counts): number =>
@@ -190,7 +194,7 @@ export class Workload {
       if (count < within(readable) || count > within(samples))
         this.#tell(`${node.name} counts ${count} samples of client ${client} where ${within(readable)} can be read and ${within(samples)} were written`) // prettier-ignore
       const last = valueIn(lasts)
-      const least = readable.at(-1)?.value ?? -1
+      const least = owedBy(lasts).at(-1)?.value ?? -1
       if (last < least || last >= samples.length)
         this.#tell(`${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`) // prettier-ignore
     }

@@ -35,6 +35,8 @@ export type StorageOptions = Readonly<{
   sliceMs?: number
   /** If replaying a shard's log would take longer than this, in µs, a snapshot is written before its scheduled time. */
   snapshotTailUs?: number
+  /** The longest time between two snapshots of a shard. */
+  snapshotEveryMs?: number
   /** The size of the heads' chunks in memory, and of one segment of chunks. */
   headResidentBytes?: number
   headSegmentBytes?: number

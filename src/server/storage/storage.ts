@@ -223,7 +223,7 @@ function newWorkers(
       residentBytesMax: Math.floor((options.headResidentBytes ?? residentBytesMax) / options.workers),
       ...(options.headSegmentBytes !== undefined && { headSegmentBytes: options.headSegmentBytes }),
       exemplarsMax: Math.floor(options.exemplarsMax / options.workers),
-      snapshotEveryMs,
+      snapshotEveryMs: options.snapshotEveryMs ?? snapshotEveryMs,
       snapshotTailUs: options.snapshotTailUs ?? (hive === undefined ? snapshotTailUs : hiveSnapshotTailUs),
       snapshotQuietMs: hive === undefined ? snapshotQuietMs : hiveSnapshotQuietMs,
       sliceMs: options.sliceMs ?? sliceMs,

@@ -1,44 +1,81 @@
 // While the log is away, a writer hears that its record is kept when readers see it, and waits for no node that is silent.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { EarlySender } from '../../../../actors/hive/early-sender.ts'
+import { EarlySender, showEarly } from '../../../../actors/hive/early-sender.ts'
 
-it('shows records in their order, many at a time, and waits for those who answer', async () => {
+/** Node 1 writes, and all three nodes have the shard. */
+function hive(recordBytes = 10) {
   const clock = simulatedClock(1.7e12)
-  const seen = { 1: [], 2: [], 3: [] }
-  let requests = 0
-  let isThere = true
+  const world = { seen: { 1: [], 2: [], 3: [] }, requests: 0, silent: 0, shownMs: [], isApplied: false }
+  const kept = []
+  const workersOf = (node) => ({
+    async askOwner(_, __, { after, records }) {
+      const seen = world.seen[node]
+      if (seen === null || !after.every(({ sequence }) => seen.includes(sequence))) return false
+      seen.push(...records.map(({ sequence }) => sequence))
+      return true
+    },
+  })
   const sender = new EarlySender({
     clock,
-    workers: { askOwner: async (_, __, { record }) => void seen[1].push(record.sequence) },
+    spool: { isSettled: () => world.isApplied || kept.length === 0, unapplied: (_, after) => kept.slice(after) },
+    workers: workersOf(1),
     peers: {
-      async ask(node, { records }) {
-        requests++
-        await clock.sleep(node === 3 && !isThere ? 5_000 : 20)
-        if (node === 3 && !isThere) throw new Error('no answer')
-        seen[node].push(...records.map(({ record }) => record.sequence))
+      async ask(node, request) {
+        world.requests++
+        await clock.sleep(node === world.silent ? 5_000 : 20)
+        if (node === world.silent) throw new Error('no answer')
+        return showEarly(workersOf(node), request)
       },
     },
     membership: { number: 1, table: { rows: [{ ready: [1, 2, 3] }] }, isAlive: () => true },
   })
-  const shownMs = []
-  const send = async (sequence) => {
+  const send = async () => {
     const fromMs = clock.nowMs()
-    await sender.send(0, { publisher: 1, sequence, bytes: new Uint8Array(10) })
-    shownMs.push(clock.nowMs() - fromMs)
+    kept.push({ offset: kept.length + 1, publisher: 1, sequence: kept.length + 1, bytes: new Uint8Array(recordBytes) })
+    await sender.send(0)
+    world.shownMs.push(clock.nowMs() - fromMs)
   }
-  for (let sequence = 1; sequence <= 10; sequence++) void send(sequence)
+  return { clock, world, send }
+}
+
+it('shows records in their order, many at a time, and waits for those who answer', async () => {
+  const { clock, world, send } = hive()
+  const { seen, shownMs } = world
+  for (let i = 0; i < 10; i++) void send()
   await clock.advance(100)
   expect(seen).toEqual({ 1: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], 2: seen[1], 3: seen[1] })
-  expect(requests).toBe(4)
+  expect(world.requests).toBe(4)
   expect(shownMs).toEqual([20, ...new Array(9).fill(40)])
-  isThere = false
-  void send(11)
+  world.silent = 3
+  void send()
   await clock.advance(6_000)
-  void send(12)
+  void send()
   await clock.advance(100)
   expect(shownMs.slice(10)).toEqual([1_000, 20])
-  isThere = true
-  await clock.advance(30_000)
+  await clock.advance(300_000)
+  world.silent = 0
+  await clock.advance(10_000)
   expect(seen[3]).toEqual(seen[1])
 })
+
+it.each([10, 3 << 20])(
+  'gives a node that has lost records of %i bytes all of them again, until copies have applied them',
+  async (bytes) => {
+    const { clock, world, send } = hive(bytes)
+    for (let i = 0; i < 5; i++) void send()
+    await clock.advance(500)
+    // the node has no copy for a while
+    world.seen[2] = null
+    world.requests = 0
+    await clock.advance(10_000)
+    expect(world.requests).toBeLessThan(25)
+    world.seen[2] = []
+    await clock.advance(1_500)
+    expect(world.seen[2]).toEqual([1, 2, 3, 4, 5])
+    world.isApplied = true
+    world.requests = 0
+    await clock.advance(10_000)
+    expect(world.requests).toBe(0)
+  },
+)

@@ -15,7 +15,7 @@ it('shows what no copy has applied', async () => {
   let offset = 0
   const hiveLog = new HiveLog({ append: async () => (isAway ? { kind: 'unavailable', why: '' } : { kind: 'ok', offset: ++offset }) }, clock)
   const shown = []
-  const show = async (_, { sequence }) => void shown.push(sequence)
+  const show = async () => void shown.splice(0, Infinity, ...(await Array.fromAsync(log.read(0, 1), ({ sequence }) => sequence)))
   hiveLog.keepIn(
     new Spool({
       log,

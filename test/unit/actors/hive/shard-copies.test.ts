@@ -37,7 +37,7 @@ function node(rows, held, changes = {}) {
     appliedTo: () => 5,
     receivedTo: () => 5,
     hurry: () => {},
-    askAbout: () => clock.sleep(10).then(() => ['an answer']),
+    askAbout: (_, { name }) => clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
   }
   const maker = {
     progress: new Map(),
@@ -70,6 +70,8 @@ const rows = [
   [{ ready: [2], learning: [], partial: [1] }, undefined, ['open 0', 'give way 0', 'drop 0']],
   [{ ready: [2], learning: [], partial: [1] }, 1, ['give way 0', 'drop 0']],
   [{ ready: [2], learning: [], partial: [1] }, 9, []],
+  [{ ready: [3], learning: [1], partial: [1] }, undefined, ['open 0']],
+  [{ ready: [3], learning: [1], partial: [1] }, 1, []],
   [{ ready: [2], learning: [] }, undefined, []],
   [{ ready: [2], learning: [] }, 1, ['drop 0']],
   [{ ready: [2], learning: [] }, 9, []],
@@ -79,6 +81,12 @@ it.each(rows)('%j with a copy of log %s', async (row, log, expected) => {
   const { clock, done } = node([row], [log])
   await clock.advance(100)
   expect(done).toEqual(expected)
+})
+
+it('replaces a partial copy where it is to have a whole one', async () => {
+  const { clock, done } = node([{ ready: [2], learning: [1] }], [1], { lacking: [[0, 1.6e12]] })
+  await clock.advance(100)
+  expect(done).toEqual(['drop 0', ...whole])
 })
 
 it('makes an outdated copy anew', async () => {

@@ -1,0 +1,173 @@
+// How a node becomes a member: it founds a hive, joins one, or returns to its own.
+import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
+import type { Random } from '../../src/ports/random.ts'
+import type { Bus, Table } from '../../cluster/ports.ts'
+import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
+import { nodeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { readIdentity, writeIdentity, type Identity } from './identity.ts'
+import { TableCopy } from './table-copy.ts'
+
+export type MembershipOptions = Readonly<{
+  /** ‹data›/promhive. */
+  directory: string
+  /** Name of the hive on its NATS servers. */
+  hive: string
+  name: string
+  zone: string
+  /** Where others reach this node's HTTP server. */
+  address: string
+  /** The current address, and SHA-256 of the HTTP server's certificate, '' for none. Default: always `address`, without a certificate. */
+  reachedBy?: () => ReachedBy
+  /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
+  setDataAside: (() => Promise<void>) | null
+  /** Shards, and copies of each, of a hive that this node founds. */
+  shards: number
+  copies: number
+  /** Number of slots for work; default: as many as 64 nodes need. */
+  workSlots?: number
+}>
+export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
+export type MembershipParts = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
+
+/** Every member answers on this subject, whether the servers have the table or not. */
+export const hereSubject = 'hive.here'
+const hereMs = 1_000
+const againMs = 1_000
+const joinDeadlineMs = 60_000
+const nodesMax = 64
+
+/** Founds a hive if the servers have none, joins an existing one, or returns to it as the same node. Throws with a reason if that is impossible. */
+export async function join(options: MembershipOptions, parts: MembershipParts): Promise<Readonly<{ number: number; copy: TableCopy }>> {
+  const { directory } = options
+  makeDurableDirectory(parts.disk, directory)
+  const known = readIdentity(parts.disk, directory)
+  const copy = new TableCopy({ ...parts, path: `${directory}/table.json` }, known !== null)
+  if (known !== null && known.called !== options.hive)
+    throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
+  let found: ClusterTable | null
+  try {
+    found = await untilAvailable(parts, () => copy.refresh(), known !== null && copy.table !== null ? 0 : joinDeadlineMs)
+  } catch (thrown) {
+    // a member continues with its stored table
+    if (known === null || copy.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+    parts.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
+    return { number: known.number, copy }
+  }
+  if (known !== null && found !== null && found.hive !== known.hive)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory`,
+    )
+  // a member continues as if the servers were unavailable, until it is known that the hive does not use other servers
+  if (found === null && known !== null && copy.table !== null) return { number: known.number, copy }
+  if (found === null && (await isAnybodyHere(parts))) {
+    parts.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
+    found = await untilAvailable(parts, async () => (await copy.refresh()) ?? fail('they have lost the table of the hive'), joinDeadlineMs)
+  }
+  if (found === null) {
+    const first = firstTable(options, parts.random)
+    await untilAvailable(parts, () => copy.found(first), joinDeadlineMs)
+    await untilAvailable(parts, () => copy.refresh(), joinDeadlineMs)
+  }
+  let number = await enter(copy, options, known)
+  if (number === null) {
+    parts.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
+    await options.setDataAside!()
+    makeDurableDirectory(parts.disk, directory)
+    number = (await enter(copy, { ...options, setDataAside: null }, known))!
+  }
+  copy.keep()
+  writeIdentity(parts.disk, directory, { hive: copy.table!.hive, called: options.hive, number })
+  const name = nodeOf(copy.table!, number)?.name ?? options.name
+  if (name !== options.name) parts.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
+  return { number, copy }
+}
+
+function firstTable({ shards, copies, workSlots = slotsDefault }: MembershipOptions, random: Random): ClusterTable {
+  const hex = (count: number): string => Array.from(random.bytes(count), (byte) => byte.toString(16).padStart(2, '0')).join('')
+  return {
+    format: tableFormat,
+    revision: 1,
+    hive: hex(8),
+    secret: hex(32),
+    copies,
+    nodes: [],
+    rows: Array.from({ length: shards }, () => ({ ready: [], learning: [] })),
+    work: Array.from({ length: workSlots }, () => 0),
+  }
+}
+
+export function reachedBy({ address, reachedBy: now }: MembershipOptions): ReachedBy {
+  return now?.() ?? { address, certificate: '' }
+}
+
+/**
+ * Adds this node to the table, or updates its entry. The first node has a copy of every shard from the start.
+ * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
+ */
+async function enter(copy: TableCopy, options: MembershipOptions, known: Identity | null): Promise<number | null> {
+  const { name, zone } = options
+  const { address, certificate } = reachedBy(options)
+  let number = known?.number ?? 0
+  let isTooLate = false
+  await copy.change((table) => {
+    // the node may already have an entry, if it missed the answer or lost its disk: with a second number, the first one's shards would have no node
+    const before =
+      known === null
+        ? table.nodes.find((one) => one.name === name && one.address === address && one.state !== 'left')
+        : nodeOf(table, number)
+    isTooLate = known === null && options.setDataAside !== null && before === undefined && table.nodes.length > 0
+    if (isTooLate) return null
+    if (before !== undefined) number = before.number
+    if (before === undefined && table.nodes.length >= nodesMax)
+      throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${table.hive}: it has ${nodesMax} nodes, the most there may be`)
+    if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, ...table.nodes.map((node) => node.number)))
+    const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && node.state !== 'left')
+    const state = before?.state === 'draining' ? 'draining' : 'member'
+    const node: ClusterNode = { number, name: isTaken ? `${name}-${number}` : name, zone, address, certificate, state }
+    if (before !== undefined && JSON.stringify(before) === JSON.stringify(node)) return null
+    const isFirst = table.nodes.length === 0
+    return {
+      nodes: [...table.nodes.filter((other) => other.number !== number), node].sort((a, b) => a.number - b.number),
+      ...(isFirst && { rows: table.rows.map(() => ({ ready: [number], learning: [] })), work: table.work.map(() => number) }),
+    }
+  }, joinDeadlineMs)
+  return isTooLate ? null : number
+}
+
+/** Whether members of the hive are connected to these servers, which may have no table. If there are none, the servers answer immediately. */
+async function isAnybodyHere({ bus }: MembershipParts): Promise<boolean> {
+  try {
+    await bus.request(hereSubject, { body: null }, hereMs)
+    return true
+  } catch (thrown) {
+    // UNAVAILABLE: no member listens; another error: one listens but does not answer
+    if (thrown instanceof PromhiveError) return thrown.code !== 'UNAVAILABLE'
+    throw thrown
+  }
+}
+
+function fail(why: string): never {
+  throw new PromhiveError('UNAVAILABLE', why)
+}
+
+async function untilAvailable<T>(
+  { clock, logger }: Pick<MembershipParts, 'clock' | 'logger'>,
+  work: () => Promise<T>,
+  deadlineMs: number,
+): Promise<T> {
+  const endMs = clock.monotonicMs() + deadlineMs
+  for (let told = ''; ;) {
+    try {
+      return await work()
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
+      if (thrown.message !== told) logger.warn({ why: thrown.message }, 'The servers of the hive are not ready for this node, which waits')
+      told = thrown.message
+      await clock.sleep(againMs)
+    }
+  }
+}

@@ -1,0 +1,54 @@
+// Without NATS there are no beats, and a node that dies would leave its targets and rule groups to nobody. So nodes without contact ask each other by HTTP.
+// They take over the work of a node that does not answer, if none of them has contact and they are at least half of the hive. That node may be alive behind a
+// split, and do the work as well; this does less harm than alerts that nobody evaluates.
+import type { Logger } from '../../src/base/logger.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { silentMs } from './liveness.ts'
+import type { FindOthers } from './lost-table.ts'
+import type { Membership } from './membership.ts'
+
+export class UnreachedNodes {
+  /** Null until this node can ask. */
+  others: FindOthers | null = null
+  readonly #clock: Clock
+  readonly #logger: Logger
+  /** By node: the start of the first request in a row that it has not answered. */
+  readonly #failingSinceMs = new Map<number, number>()
+  readonly #away = new Set<number>()
+  #isLooking = false
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  /** Whether others do the work of a node. When the servers are back, this holds until a beat of the node arrives. */
+  has(node: number): boolean {
+    return this.#away.has(node)
+  }
+
+  hear(node: number): void {
+    this.#failingSinceMs.delete(node)
+    this.#away.delete(node)
+  }
+
+  /** To be called with every beat. */
+  async look(membership: Pick<Membership, 'isCutOff' | 'table'>): Promise<void> {
+    if (this.#isLooking || this.others === null || !membership.isCutOff) return
+    this.#isLooking = true
+    const startMs = this.#clock.monotonicMs()
+    const { hearing, silent } = await this.others().finally(() => (this.#isLooking = false))
+    // beats may have come meanwhile
+    if (!membership.isCutOff) return
+    const nodes = membership.table.nodes.filter(({ state }) => state !== 'left')
+    const mayTakeOver = hearing === 0 && 2 * silent.length <= nodes.length
+    for (const { number, name } of nodes) {
+      if (hearing > 0 || !silent.includes(number)) this.hear(number)
+      else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)
+      else if (mayTakeOver && !this.has(number) && this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > silentMs) {
+        this.#away.add(number)
+        this.#logger.warn({ node: name }, 'The servers of the hive are away, and a node does not answer: others do its work')
+      }
+    }
+  }
+}

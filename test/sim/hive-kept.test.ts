@@ -1,0 +1,58 @@
+// While the NATS servers are away, nodes show each other the records that they keep. A copy that has missed some gets them later, and says so until then.
+import { expect, it } from 'vitest'
+import { Gaps } from '../../actors/storage-shard/gaps.ts'
+import { operations } from '../../actors/storage-shard/operations.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { labelValue } from '../../src/model/labels.ts'
+import { calm } from '../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { Workload } from '../../src/server/simulation/workload.ts'
+
+const names = ['a', 'b', 'c']
+const apart = (world, name, isCut) => names.forEach((other) => world.network.partition(other, name, isCut))
+
+const troubles = {
+  crashes: [(world, name) => world.crash(name), (world, name) => world.startNode(name)],
+  'cannot be reached': [(world, name) => apart(world, name, true), (world, name) => apart(world, name, false)],
+}
+
+it.each(Object.keys(troubles))('no answer lacks a kept sample silently after each node %s', { timeout: 120_000 }, async (trouble) => {
+  const rng = seededRng(7)
+  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
+  calm(world)
+  const workload = new Workload(world, rng.fork(), [])
+  for (const name of names) {
+    world.startNode(name)
+    await world.clock.advance(2_000)
+  }
+  await world.clock.advance(20_000)
+  world.nats.away(true)
+  await world.clock.advance(20_000)
+  const read = async ({ storage }) => {
+    const beganMs = world.clock.monotonicMs()
+    const range = { startMs: 0, endMs: world.clock.nowMs() }
+    const gaps = new Gaps(range)
+    const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], ...range, samplesMax: 1e6 }
+    const series = (await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
+    const missing = [...workload.written].flatMap(([client, samples]) => {
+      const times = new Set(series.flatMap((one) => (labelValue(one.labels, 'client') === client ? [...one.times] : [])))
+      return samples.filter(({ ackedMs, timeMs }) => ackedMs <= beganMs && !times.has(timeMs)).map(({ value }) => `${client}:${value}`)
+    })
+    return { missing, warnings: gaps.warnings() }
+  }
+  const [begin, end] = troubles[trouble]
+  // after crashes of two nodes, all answers have a warning for another reason
+  for (const name of trouble === 'crashes' ? ['a'] : names) {
+    begin(world, name)
+    await world.clock.advance(25_000)
+    end(world, name)
+    while (world.node(name) === null) await world.clock.advance(10)
+    for (const node of world.nodes) {
+      const { missing, warnings } = await read(node)
+      if (warnings.length === 0) expect(missing).toEqual([])
+    }
+    await world.clock.advance(12_000)
+    for (const node of world.nodes) expect(await read(node)).toEqual({ missing: [], warnings: [] })
+  }
+  world.end()
+})

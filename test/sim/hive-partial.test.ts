@@ -1,0 +1,70 @@
+// While all nodes with a whole copy of a shard are away, another node makes a partial copy from the log. It never passes for a whole one.
+import { expect, it } from 'vitest'
+import { Gaps } from '../../actors/storage-shard/gaps.ts'
+import { operations } from '../../actors/storage-shard/operations.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { calm } from '../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { Workload } from '../../src/server/simulation/workload.ts'
+
+const timeout = 120_000
+
+/** Three nodes whose logs lack their first records: `trimmed` in the course of time, or `replaced` after the servers have lost them. */
+async function hiveWithShortLogs(logs) {
+  const rng = seededRng(7)
+  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
+  calm(world)
+  const workload = new Workload(world, rng.fork(), [])
+  for (const name of ['a', 'b', 'c']) {
+    world.startNode(name)
+    await world.clock.advance(2_000)
+  }
+  await world.clock.advance(30_000)
+  if (logs === 'replaced') {
+    world.nats.loseAll()
+    await world.clock.advance(20_000)
+  } else while ([0, 1, 2, 3].some((shard) => world.nats.stream(shard).first === 1)) await world.clock.advance(10_000)
+  /** The number of samples in a range that node a reads, and its warnings. */
+  const read = async (startMs, endMs) => {
+    const gaps = new Gaps({ startMs, endMs })
+    const question = { matchers: [{ name: '__name__', kind: '=~', value: 'up|mark|written' }], startMs, endMs, samplesMax: 1e6 }
+    const series = (await world.run(world.node('a').storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
+    return { samples: series.reduce((sum, { times }) => sum + times.length, 0), warnings: gaps.warnings() }
+  }
+  const untilMs = world.clock.nowMs() - 5_000
+  const whole = await read(0, untilMs)
+  expect(whole.warnings).toEqual([])
+  return { world, workload, read, whole, readOld: () => read(0, untilMs) }
+}
+
+const lacksOld = [expect.stringMatching(/samples from before .* may be missing/)]
+
+it.each([
+  ['replaced', 0],
+  ['trimmed', 0],
+  // a minute after the first crash, the node with the partial copy is told to make a whole one
+  ['trimmed', 30_000],
+  // it is told so while the second node is dead already, but not yet missed
+  ['trimmed', 59_000],
+])('with %s logs, and %i ms between two crashes, old samples come back with one node', { timeout }, async (logs, betweenMs) => {
+  const { world, workload, read, whole, readOld } = await hiveWithShortLogs(logs)
+  world.crash('b')
+  await world.clock.advance(betweenMs)
+  world.crash('c')
+  await world.clock.advance(40_000)
+  expect((await readOld()).warnings).toEqual(lacksOld)
+  const nowMs = world.clock.nowMs()
+  expect((await read(nowMs - 15_000, nowMs)).warnings).toEqual([])
+  await world.clock.advance(30_000)
+  world.startNode('c')
+  await world.clock.advance(30_000)
+  expect(world.node('a').membership.table.rows.map(({ ready, partial }) => [ready.toSorted((a, b) => a - b), partial])).toEqual(
+    Array.from({ length: 4 }, () => [[1, 3], undefined]),
+  )
+  // the copies that node a has now are whole
+  world.crash('c')
+  await world.clock.advance(10_000)
+  expect(await readOld()).toEqual(whole)
+  expect(workload.broken).toEqual([])
+  world.end()
+})
