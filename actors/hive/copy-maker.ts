@@ -31,12 +31,25 @@ export class CopyMaker {
    * Resolves when all files are in their places. The caller releases the other node's files when the shard follows its log. The files and the log together
    * must have all records up to `until`.
    * @param clear removes this node's old files of the shard, once the new ones are fetched.
+   * @param reusesBlocks false if this node's blocks of the shard may lack samples: they have the same names as those of a whole copy.
    */
-  async make(shard: number, from: number, clear: () => Promise<void>): Promise<{ release: () => Promise<void>; until: number }> {
+  async make(
+    shard: number,
+    from: number,
+    clear: () => Promise<void>,
+    reusesBlocks = true,
+  ): Promise<{ release: () => Promise<void>; until: number }> {
     const { peers, disk, dataDirectory } = this.#parts
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
     const { copy, files: all, until = 0 } = (await peers.ask(from, { kind: 'copy', shard }, deadlineMs)) as ShardCopy
-    const files = all.filter(({ name }) => !isHere(disk, dataDirectory, name))
+    const reused = new Set<string>()
+    for (const [block, own] of Map.groupBy(all, ({ name }) => blockOf(name))) {
+      const path = `${dataDirectory}/${block}`
+      if (block === '' || !disk.exists(path)) continue
+      // copies that followed different logs may have cut different blocks of the same window
+      if (!isOf(disk, path, shard) || (reusesBlocks && own.every((file) => hasSize(disk, dataDirectory, file)))) reused.add(block)
+    }
+    const files = all.filter(({ name }) => !reused.has(blockOf(name)))
     const release = async (): Promise<void> => void (await peers.ask(from, { kind: 'release', copy }, deadlineMs).catch(() => {}))
     const progress = { fetched: 0, all: files.reduce((sum, { bytes }) => sum + bytes, 0) }
     this.progress.set(shard, progress)
@@ -47,7 +60,7 @@ export class CopyMaker {
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
       for (const file of files) await this.#file(directory, copy, file, from, progress)
       await clear()
-      this.#place(shard, directory, new Set(all.map(({ name }) => blockOf(name))))
+      this.#place(shard, directory, reused)
       return { release, until }
     } catch (thrown) {
       await release()
@@ -116,10 +129,10 @@ export class CopyMaker {
     disk.remove(shardDirectory(dataDirectory, shard))
   }
 
-  #place(shard: number, directory: string, given: ReadonlySet<string>): void {
+  #place(shard: number, directory: string, reused: ReadonlySet<string>): void {
     const { disk, dataDirectory } = this.#parts
     for (const name of blockNames(disk, dataDirectory)) {
-      if (!given.has(name) && isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
+      if (!reused.has(name) && isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
     }
     this.#placeBlocks(directory)
     const own = shardDirectory(dataDirectory, shard)
@@ -145,7 +158,12 @@ function blockOf(name: string): string {
   return name.startsWith('blocks/') ? name.split('/')[1]! : ''
 }
 
-/** Whether this node already has a file's block. Blocks never change, and those of other programs are part of every shard's copy. */
+function hasSize(disk: Disk, dataDirectory: string, { name, bytes }: CopiedFile): boolean {
+  const path = `${dataDirectory}/${name.slice('blocks/'.length)}`
+  return disk.exists(path) && disk.stat(path).sizeBytes === bytes
+}
+
+/** Whether this node already has a file's block. */
 function isHere(disk: Disk, dataDirectory: string, name: string): boolean {
   const block = blockOf(name)
   return block !== '' && disk.exists(`${dataDirectory}/${block}`)

@@ -225,16 +225,17 @@ export class ShardCopies {
     const startMs = clock.monotonicMs()
     const copy = this.#copies[shard]!
     const { isOutdated } = copy
-    const isPartial = !isOutdated && workers.holds(shard) && (await workers.askAbout([shard], operations.lacking, null)).flat().length > 0
+    const isPartial = workers.holds(shard) && (await workers.askAbout([shard], operations.lacking, null)).flat().length > 0
     let until = 0
     if (!workers.holds(shard) || isOutdated || isPartial) {
       const from = membership.table.rows[shard]!.ready.find((node) => node !== membership.number && membership.isAlive(node))
       if (from === undefined) throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
-      const made = await maker.make(shard, from, async () => {
-        if (isPartial) await this.#dropSpare(shard)
-        else if (isOutdated) await this.#drop(shard, true)
+      const clear = async (): Promise<void> => {
+        if (isOutdated) await this.#drop(shard, !isPartial)
+        else if (isPartial) await this.#dropSpare(shard)
         copy.isOutdated = false
-      })
+      }
+      const made = await maker.make(shard, from, clear, !isPartial)
       // updates the end of the log
       await log.refresh(shard)
       await workers.hold(shard)

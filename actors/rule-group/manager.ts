@@ -47,6 +47,8 @@ export type RuleManagerParts = Readonly<{
 const sliceMs = 5
 /** Longest time between the death of a node and the takeover of its groups. */
 const takeoverMs = 8_000
+/** How long an evaluation may continue when its group has moved to another node. */
+const movedWaitMs = 2_000
 const expiringEveryMs = 5_000
 
 /** `actor` is null before the manager starts, because slots count from the start. After a failure, the machine gets a new state. */
@@ -222,7 +224,11 @@ export class RuleManager {
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
+    const moved = leaving.filter(([key]) => configured.has(key) && !wanted.has(key))
+    // An evaluation that waits for samples would delay the groups that come to this node. The next node makes up for its slot
+    const timer = moved.length === 0 ? null : this.#parts.clock.after(movedWaitMs, () => moved.forEach(([, { state }]) => state.cancel()))
     await Promise.all(leaving.map(([, group]) => this.#end(group)))
+    timer?.cancel()
     for (const [key, { state }] of leaving) {
       const successor = wanted.get(key)?.state
       if (successor !== undefined && successor !== null) successor.copyState(state)

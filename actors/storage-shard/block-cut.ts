@@ -2,7 +2,7 @@
 //
 //   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
 //
-// Only deletions change samples in a window that has passed: after a deletion, the block is written again from the beginning. A block's name is derived from its contents,
+// Only deletions change samples in a window that has passed: after a deletion, the block is written again from the beginning. A block's name is derived from its window,
 // so if a cut is repeated after a crash, its block is found to exist, or to have been compacted into another one.
 import { stepsWhile, type Steps } from '../../src/base/steps.ts'
 import type { Clock } from '../../src/ports/clock.ts'

@@ -226,7 +226,7 @@ export class Shard {
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
     if (unknown > 0 && !this.#hasToldOfLack) {
       // writers announce their series again to a log that replaced a lost one, except writers that have ended
-      const mayLack = this.#hasSkipped || this.log !== 1
+      const mayLack = this.#hasSkipped || this.lacksUntilMs > -Infinity || this.log !== 1
       this.#hasToldOfLack = mayLack
       const why = mayLack
         ? 'samples are dropped whose series were announced in records that are gone: their writers announce them again'

@@ -12,7 +12,7 @@ const timeout = 120_000
 /** Three nodes whose logs lack their first records: `trimmed` in the course of time, or `replaced` after the servers have lost them. */
 async function hiveWithShortLogs(logs) {
   const rng = seededRng(7)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
+  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 40_000, snapshotEveryMs: 15_000 })
   calm(world)
   const workload = new Workload(world, rng.fork(), [])
   for (const name of ['a', 'b', 'c']) {
