@@ -291,8 +291,11 @@ export class HiveHolders implements SeriesHolders {
     const nodes = table.nodes.filter((one) => one.state !== 'left' && (one.number === number || isWorthIt(one.number)))
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
-    const unreached = table.nodes.filter((one) => one.state !== 'left' && !reached.has(one.number))
-    const writtenUntilMs = Math.max(...unreached.map((one) => this.#mayWriteUntilMs(one.number)))
+    const members = table.nodes.filter((one) => one.state !== 'left')
+    const unreached = members.filter((one) => !reached.has(one.number))
+    // nodes that were silent before may have returned behind a split, which is likely to matter if they are half of the hive
+    const isMinority = 2 * unreached.length >= members.length
+    const writtenUntilMs = isMinority ? Infinity : Math.max(...unreached.map((one) => this.#mayWriteUntilMs(one.number)))
     const answeredMs = this.#clock.nowMs() - this.#own.quietMs
     // servers that answer for other logs say nothing about this one: it may have had no leader since a copy missed its last record
     const isOutdated = (shard: number): boolean => Math.min(answeredMs, Math.max(...completeMs.get(shard)!.values())) < writtenUntilMs

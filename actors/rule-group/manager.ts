@@ -22,6 +22,7 @@ import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
+import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
 import { patientQuery } from './patient-query.ts'
 
@@ -40,6 +41,8 @@ export type RuleManagerParts = Readonly<{
   features: PromqlFeatures
   /** Which groups belong to this node; default: all. */
   share?: WorkShare
+  /** The alerts of all nodes; given together with `share`. */
+  firing?: FiringAlerts
   /** Groups that users have paused; default: none. */
   pauses?: Pauses
 }>
@@ -97,6 +100,7 @@ export class RuleManager {
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       pausedUntilMs: ({ file, name }) => parts.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(slotIn(share, group)) === true }),
+      tell: (group, rule, alerts) => parts.firing?.tell(`${sharedKey(group)};${rule}`, alerts),
       notify: (expr, alerts) => parts.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
     this.#unshare = parts.share?.onChange(() => {
@@ -137,6 +141,7 @@ export class RuleManager {
     this.#stopped = true
     this.#unshare?.()
     this.#expiring?.cancel()
+    this.#parts.firing?.stop()
     for (const timer of this.#leaving) timer.cancel()
     this.#leaving.clear()
     for (const { state } of this.#groups.values()) state.cancel()
@@ -247,12 +252,13 @@ export class RuleManager {
 
   #run(group: Running): void {
     if (group.actor !== null) return
-    const { clock, runtime, share } = this.#parts
+    const { clock, runtime, share, firing } = this.#parts
     const { intervalMs, options, key } = group.state
     const phaseMs = groupPhaseMs(share === undefined ? options.file : sharedFile(options.file), options.name, intervalMs)
     const missedFromMs = share?.missedFromMs?.(slotIn(share, options)) ?? Infinity
     const isShared = share !== undefined
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
+    if (group.isTakenOver) group.state.inherit((rule) => firing?.of(`${sharedKey(options)};${rule}`) ?? [])
     group.actor = runtime.start({
       id: key,
       kind: 'rule-group',
@@ -316,6 +322,10 @@ function sharedFile(file: string): string {
   return file.slice(file.lastIndexOf('/') + 1)
 }
 
-function slotIn(share: WorkShare, { file, name }: Readonly<{ file: string; name: string }>): number {
-  return share.slotOf(groupKey({ file: sharedFile(file), name }))
+function sharedKey({ file, name }: Readonly<{ file: string; name: string }>): string {
+  return groupKey({ file: sharedFile(file), name })
+}
+
+function slotIn(share: WorkShare, group: Readonly<{ file: string; name: string }>): number {
+  return share.slotOf(sharedKey(group))
 }

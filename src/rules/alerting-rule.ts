@@ -41,9 +41,14 @@ export type Alert = {
   keepFiringSinceMs: number | null
   /** Taken over from series that another node wrote, while the samples of the alert could not be read: this node has not evaluated the alert itself. */
   isAssumed?: boolean
+  /** Another node has told this one of the alert, with its times. */
+  isInherited?: boolean
   /** Of a pending alert: the resolved one that it replaced. If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it. */
   replaced?: Alert | undefined
 }
+
+/** A firing alert, as a node of a hive tells it to the others. */
+export type SentAlert = Readonly<Pick<Alert, 'labels' | 'annotations' | 'value' | 'activeAtMs' | 'firedAtMs' | 'validUntilMs'>>
 
 /** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */
 export const resolvedRetentionMs = 15 * 60_000
@@ -172,6 +177,12 @@ export class AlertingRule {
       const resolvedAtMs = ended.get(key)
       if (resolvedAtMs !== undefined && !this.active.has(key)) this.active.set(key, { ...alert, state: 'inactive', resolvedAtMs })
     }
+  }
+
+  /** Continues the alerts that another node has sent for this rule. Those that a complete evaluation does not find are dropped. */
+  inherit(alerts: readonly SentAlert[]): void {
+    const rest = { resolvedAtMs: null, lastSentAtMs: null, keepFiringSinceMs: null, isAssumed: true, isInherited: true }
+    for (const alert of alerts) this.active.set(labelsKey(alert.labels), { ...alert, ...rest, state: 'firing' })
   }
 
   /** Continues an alert that fired on another node, while its samples cannot be read. @param firedMs when it is known to have fired. */

@@ -4,28 +4,21 @@ import type { Logger } from '../base/logger.ts'
 import type { Span, Tracer } from '../base/span.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { Appender } from '../model/appender.ts'
-import type { Metadata } from '../model/metadata.ts'
-import type { Expr, PromqlFeatures } from '../promql/ast.ts'
+import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
-import type { Alert } from './alerting-rule.ts'
-import { AlertingRule, type AlertEvaluation } from './alerting-rule.ts'
-import { ruleBatches } from './dependencies.ts'
+import type { Alert, AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { Expression } from './expression.ts'
-import { readExpression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
-import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
-import { isSureWhereSeen } from './partial-data.ts'
+import type { RuleFlags, RuleGroup } from './options.ts'
 import type { QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
-import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { recordSamples } from './recording-rule.ts'
 import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
-import { mergePairs } from '../model/label-changes.ts'
+import { openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
-import type { AlertStatus, RuleGroupStatus, RuleHealth, RuleStatus } from '../../protocols/bus/status.ts'
-import type { WrittenSeries } from './written-series.ts'
-import { WrittenSeriesSet, writeStale } from './written-series.ts'
+import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import { writeStale, type WrittenSeries } from './written-series.ts'
 
 /** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression. */
 export type NotifyFunction = (expr: string, alerts: readonly Alert[]) => void
@@ -38,6 +31,8 @@ export type RuleEnvironment = Readonly<{
   selectLast: SelectLastFunction
   appender: Appender
   notify: NotifyFunction
+  /** In a hive: is told of the same alerts as `notify`. `rule` is the position in the group, and the name. */
+  tell?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
   nowMs: () => number
   monotonicMs: () => number
   logger: Logger
@@ -75,74 +70,9 @@ export class EvaluationPlaces {
   }
 }
 
-type Rule = {
-  readonly options: RecordingRuleOptions | AlertingRule['options']
-  /** Null for a recording rule. */
-  readonly alerting: AlertingRule | null
-  readonly labels: RulePairs
-  /** The text of the expression. Its syntax tree is not kept, because it would take ten times as much memory. */
-  readonly query: string
-  readonly isSureWhereSeen: boolean
-  readonly about: MetadataRule
-  /** Metadata of the samples that were written last. */
-  metadata: Metadata | null
-  /** Slot of the last evaluation that lacked samples. */
-  lackedMs: number
-  /** Whether the alerts that another node left could not all be read, so that this is tried again. */
-  lacksAlerts: boolean
-  /** Whether another node may have left series of this rule that have yet to be ended. */
-  hasLeftSeries: boolean
-  /** Whether the last evaluation failed, for another reason than missing samples. */
-  isBroken: boolean
-  written: WrittenSeriesSet
-  health: RuleHealth
-  lastError: string
-  evaluationMs: number
-  lastEvaluationMs: number
-}
-
 /** `file;name`: identifies a group in metrics, paging and reloads. */
 export function groupKey(group: Readonly<{ file: string; name: string }>): string {
   return `${group.file};${group.name}`
-}
-
-/** Creates the rules of a group, and says which of them may run at the same time (null: none). The syntax trees of their expressions are not kept. */
-function openRules(
-  options: RuleGroup,
-  shouldRestore: boolean,
-  { features, flags }: RuleEnvironment,
-  expressions?: readonly Expression[],
-): { rules: readonly Rule[]; batches: readonly (readonly number[])[] | null } {
-  const trees: Expr[] = []
-  const rules = options.rules.map((rule, i): Rule => {
-    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore) : null
-    const { expr, text } = expressions?.[i] ?? readExpression(rule.expr, features)
-    trees.push(expr)
-    return {
-      options: rule,
-      alerting,
-      labels: alerting?.labels ?? mergePairs(options.labels, rule.labels),
-      query: text === rule.expr ? rule.expr : text,
-      isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
-      about: {
-        given: rule.kind === 'record' ? (rule.metadata ?? null) : null,
-        keepsSeries: flags.autoRecordingMetadata ? keepsSeries(expr) : null,
-        isLabelled: flags.typeAndUnitLabels,
-      },
-      metadata: null,
-      lackedMs: -Infinity,
-      lacksAlerts: false,
-      hasLeftSeries: false,
-      isBroken: false,
-      written: new WrittenSeriesSet(),
-      health: 'unknown',
-      lastError: '',
-      evaluationMs: 0,
-      lastEvaluationMs: 0,
-    }
-  })
-  const dependent = options.rules.map(({ kind, name }, i) => ({ kind, name, expr: trees[i]! }))
-  return { rules, batches: flags.concurrentEvals ? ruleBatches(dependent) : null }
 }
 
 /** If the wall clock moves by more than this against the monotonic one, it was set, or the machine slept. Time synchronization causes smaller moves. */
@@ -229,12 +159,12 @@ export class GroupState {
 
   /** Takes the place of an evaluation while the group is paused. Alerts stay as they are, and are sent again, because Alertmanagers would take them for resolved. */
   async #keepAlerts(slotMs: number): Promise<void> {
-    const { appender, notify, flags, nowMs } = this.#environment
-    for (const { alerting, query, written } of this.#rules) {
+    const { appender, flags, nowMs } = this.#environment
+    for (const rule of this.#rules) {
+      const { alerting, written } = rule
       if (alerting === null || this.#stopped) continue
       const samples = alerting.keep(slotMs)
-      const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, nowMs())
-      if (unsent.length > 0) notify(query, unsent)
+      this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, nowMs()))
       try {
         await written.write(samples, slotMs - this.#queryOffsetMs(), appender, 0)
       } catch (thrown) {
@@ -248,11 +178,24 @@ export class GroupState {
 
   /** Keeps alerts firing while evaluations are late because they wait for samples. Those of a rule that fails for another reason expire, as on a lone node. */
   sendExpiring(): void {
-    const { notify, flags, nowMs } = this.#environment
-    for (const { alerting, query, isBroken } of this.#stopped ? [] : this.#rules) {
-      const expiring = alerting === null || isBroken ? [] : alerting.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs)
-      if (expiring.length > 0) notify(query, expiring)
-    }
+    const { flags, nowMs } = this.#environment
+    for (const rule of this.#stopped ? [] : this.#rules)
+      if (!rule.isBroken) this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
+  }
+
+  /** Continues the alerts that another node has sent. @param firing gives those of a rule, which is named as for `tell`. */
+  inherit(firing: (rule: string) => readonly SentAlert[]): void {
+    for (const rule of this.#rules) rule.alerting?.inherit(firing(this.#nameOf(rule)))
+  }
+
+  #nameOf(rule: Rule): string {
+    return `${this.#rules.indexOf(rule)};${rule.options.name}`
+  }
+
+  #send(rule: Rule, alerts: readonly Alert[]): void {
+    if (alerts.length === 0) return
+    this.#environment.notify(rule.query, alerts)
+    this.#environment.tell?.(this.options, this.#nameOf(rule), alerts)
   }
 
   #followClock(leadMs: number): void {
@@ -356,7 +299,7 @@ export class GroupState {
   }
 
   async #runRule(rule: Rule, slotMs: number, span: Span | null): Promise<number> {
-    const { appender, notify, flags, isMoving, nowMs } = this.#environment
+    const { appender, flags, isMoving, nowMs } = this.#environment
     const sampleMs = slotMs - this.#queryOffsetMs()
     const origin = span === null ? this.#origin : { ...this.#origin, span }
     const vector = await this.#vectorOf(rule, slotMs, sampleMs, origin)
@@ -370,7 +313,7 @@ export class GroupState {
     rule.lastError = ''
     if (rule.alerting !== null) {
       const unsent = rule.alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs())
-      if (unsent.length > 0) notify(rule.query, unsent)
+      this.#send(rule, unsent)
     }
     // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may be older than those
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
@@ -549,39 +492,5 @@ export class GroupState {
       ...(pausedUntilMs > 0 && { pausedUntilMs }),
       rules: this.#rules.map(statusOf),
     }
-  }
-}
-
-function ruleIdentity(rule: Rule): string {
-  return [rule.options.name, ...rule.labels].join('\xff')
-}
-
-function statusOf(rule: Rule): RuleStatus {
-  const shared = {
-    name: rule.options.name,
-    query: rule.query,
-    labels: rule.labels,
-    health: rule.health,
-    lastError: rule.lastError,
-    evaluationMs: rule.evaluationMs,
-    lastEvaluationMs: rule.lastEvaluationMs,
-  }
-  const { alerting } = rule
-  const isTold = rule.metadata !== null && rule.about.keepsSeries !== null
-  if (alerting === null) return { kind: 'recording', ...shared, ...(isTold && { metadata: rule.metadata! }) }
-  const alerts: AlertStatus[] = []
-  for (const alert of alerting.active.values()) {
-    if (alert.resolvedAtMs !== null) continue
-    const { labels, annotations, state, activeAtMs, keepFiringSinceMs, value } = alert
-    alerts.push({ labels, annotations, state, activeAtMs, keepFiringSinceMs: keepFiringSinceMs ?? 0, value })
-  }
-  return {
-    kind: 'alerting',
-    ...shared,
-    state: rule.lastEvaluationMs === 0 ? 'unknown' : alerting.state(),
-    holdMs: alerting.options.forMs,
-    keepFiringMs: alerting.options.keepFiringForMs,
-    annotations: alerting.options.annotations,
-    alerts,
   }
 }

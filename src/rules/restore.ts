@@ -83,7 +83,7 @@ export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: nu
   })
   newest.forEach((i, key) => {
     const alert = rule.active.get(key)
-    if (alert === undefined || isStaleAt(bits, i)) return
+    if (alert === undefined || alert.isInherited === true || isStaleAt(bits, i)) return
     const downAtMs = Math.trunc(series.times[i]! / 1000) * 1000
     const activeAtMs = Math.trunc(series.values[i]!) * 1000
     alert.activeAtMs = restoredActiveAt(activeAtMs, downAtMs, nowMs, rule.options.forMs, gracePeriodMs) ?? alert.activeAtMs

@@ -35,6 +35,8 @@ import { ActiveQueries } from '../../../actors/query/active-queries.ts'
 import { QueryLog } from '../../../actors/query/query-log.ts'
 import { QueryService } from '../../../actors/query/query-service.ts'
 import { assignGroups } from '../../../actors/rule-group/control.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import { assignDeadlineMs, ControlPlane } from '../../../actors/runtime/control.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
@@ -72,7 +74,7 @@ export type RolePorts = Readonly<{
   metrics: MetricsRegistry
   logger: Logger
   /** The hive with which this node shares targets and rule groups; null if it is alone. */
-  hive: Readonly<{ membership: Pick<Membership, 'table' | 'work' | 'weighBy' | 'unseenBy'> }> | null
+  hive: Readonly<{ membership: Pick<Membership, 'table' | 'work' | 'weighBy' | 'unseenBy'>; bus: Bus }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries
   /** Takes alerts in this process; null if it has no Alertmanager. */
@@ -178,6 +180,7 @@ export class Roles {
     this.#rules = new RuleManager({
       ...shared,
       ...share,
+      ...(hive !== null && { firing: new FiringAlerts(hive.bus, clock) }),
       query: (expr, timeMs, signal, origin) => queries.ruleQuery(expr, timeMs, signal, origin),
       selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
       appender: storage.appender,

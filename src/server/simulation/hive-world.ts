@@ -288,7 +288,7 @@ export class HiveWorld {
     const roles = new Roles(settings, storage, loaded, {
       ...parts,
       hostname: name,
-      hive: { membership: this.#mistake.membership(membership) },
+      hive: { membership: this.#mistake.membership(membership), bus: wired.bus },
       metrics: new MetricsRegistry(),
       resolver: { resolve: async () => [] },
       sockets: this.wire.sockets(name),

@@ -42,6 +42,9 @@ const aloneKinds: readonly FaultKind[] = ['node is cut off from everyone', 'node
 /** Faults that concern two nodes in the same way. */
 const pairKinds: readonly FaultKind[] = ['more nodes crash than there are copies', 'two nodes are cut off from NATS and the others']
 
+/** How long a recording rule may wait for samples: if its node ends meanwhile, and no other one is there, nothing tells of the slot. */
+const waitingMs = 20_000
+
 /** Time until the result of a scrape is durable. */
 const underWayMs = 4_000
 /** Faults that do not affect scrapes. */
@@ -75,7 +78,7 @@ export async function judge(world: HiveWorld, workload: Workload, plan: HivePlan
   })
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
   judgeSeries(series, tell)
-  judgeClients(series, workload, endMs, tell)
+  judgeClients(series, workload, { wallMs, endMs }, world.oldestMs, tell)
   judgeScrapes(series, workload, plan, { wallMs, endMs }, tell)
   judgeRules(series, world.log, plan, { wallMs, endMs }, tell)
   judgePages(workload, plan, tell)
@@ -112,12 +115,15 @@ function judgeSeries(series: readonly SeriesColumns[], tell: Told): void {
   }
 }
 
-function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, tell: Told): void {
+function judgeClients(series: readonly SeriesColumns[], workload: Workload, { wallMs, endMs }: Span, oldestMs: number, tell: Told): void {
   for (const client of clients) {
     const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
     const stored = new Map(Array.from(found?.times ?? [], (timeMs, i) => [timeMs, found!.values[i]!]))
     const samples = workload.written.get(client)!.filter(({ timeMs }) => timeMs <= endMs)
-    const lost = samples.filter(({ timeMs, ackedMs }) => ackedMs < Infinity && !stored.has(timeMs))
+    // A sample that arrives too late is refused, as on a single server. While the first node of its shard changes, its writer may not hear of that
+    const lost = samples.filter(
+      ({ timeMs, ackedMs, sentMs }) => ackedMs < Infinity && sentMs + wallMs - timeMs <= oldestMs && !stored.has(timeMs),
+    )
     if (lost.length > 0)
       tell(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
     for (const { timeMs, value } of samples) {
@@ -246,6 +252,7 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
       for (let slotMs = times[i - 1]! + evaluationMs - wallMs; slotMs < times[i]! - wallMs; slotMs += evaluationMs) {
         if (
           isSomebodyThere(plan, slotMs) &&
+          isSomebodyThere(plan, slotMs + waitingMs) &&
           !isTornApart(plan, slotMs) &&
           !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < evaluationMs / 2)
         )

@@ -12,8 +12,15 @@ export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
 export type Scrape = Readonly<{ atMs: number; by: string }>
 export type Call = Readonly<{ atMs: number; instance: string; status: 'firing' | 'resolved'; from: string; isSure: boolean }>
-/** A sample of a client. Its value is its number. */
-export type Written = { readonly timeMs: number; readonly value: number; ackedMs: number; isPending: boolean; isTooOld: boolean }
+/** A sample of a client. Its value is its number. `sentMs`: the begin of the first request that was acknowledged. */
+export type Written = {
+  readonly timeMs: number
+  readonly value: number
+  sentMs: number
+  ackedMs: number
+  isPending: boolean
+  isTooOld: boolean
+}
 
 export const clients = ['0', '1'] as const
 const writeEveryMs = 1_500
@@ -114,7 +121,14 @@ export class Workload {
     const samples = this.written.get(client)!
     await clock.sleep(8_000 + this.#rng.below(writeEveryMs))
     while (!this.#isOver) {
-      const sample: Written = { timeMs: clock.nowMs(), value: samples.length, ackedMs: Infinity, isPending: false, isTooOld: false }
+      const sample: Written = {
+        timeMs: clock.nowMs(),
+        value: samples.length,
+        sentMs: Infinity,
+        ackedMs: Infinity,
+        isPending: false,
+        isTooOld: false,
+      }
       samples.push(sample)
       while (sample.ackedMs === Infinity && !sample.isTooOld) {
         const { nodes } = this.#world
@@ -137,6 +151,7 @@ export class Workload {
       times: null,
       timeMs: sample.timeMs,
     }
+    const sentMs = clock.monotonicMs()
     const answer = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
@@ -146,6 +161,7 @@ export class Workload {
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#tell(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
         sample.isPending = pending
+        sample.sentMs = Math.min(sample.sentMs, sentMs)
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },

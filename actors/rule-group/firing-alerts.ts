@@ -1,0 +1,88 @@
+// Every node of a hive tells the others which alerts it sends. A node that takes over a rule group then continues them at once, also where the series ALERTS
+// was on nodes that have died together with the previous one. Otherwise Alertmanagers would take these alerts for resolved.
+import type { Bus } from '../../cluster/ports.ts'
+import { labelsKey } from '../../src/model/labels.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Alert, SentAlert } from '../../src/rules/alerting-rule.ts'
+
+const subject = 'hive.alerts'
+/** A character takes up to three bytes, and NATS accepts 1 MiB by default. */
+const messageCharactersMax = 100_000
+const alertCharacters = 100
+const sweepEveryMs = 60_000
+
+type News = Readonly<{ rule: string; firing: readonly SentAlert[]; resolved: readonly string[] }>
+
+export class FiringAlerts {
+  readonly #bus: Bus
+  readonly #clock: Clock
+  readonly #unsubscribe: () => void
+  /** By rule, and by the labelsKey of the alert. */
+  readonly #rules = new Map<string, Map<string, SentAlert>>()
+  #sweptMs: number
+
+  constructor(bus: Bus, clock: Clock) {
+    this.#bus = bus
+    this.#clock = clock
+    this.#sweptMs = clock.monotonicMs()
+    this.#unsubscribe = bus.subscribe(subject, ({ body }) => this.#hear(body as News))
+  }
+
+  /** @param rule names the rule in the same way on all nodes. */
+  tell(rule: string, alerts: readonly Alert[]): void {
+    let news = { rule, firing: [] as SentAlert[], resolved: [] as string[] }
+    let characters = 0
+    for (const { state, labels, annotations, value, activeAtMs, firedAtMs, validUntilMs } of alerts) {
+      const size = [...labels, ...annotations].reduce((sum, text) => sum + text.length + 1, alertCharacters)
+      if (size > messageCharactersMax) continue
+      if (characters + size > messageCharactersMax) {
+        this.#publish(news)
+        news = { rule, firing: [], resolved: [] }
+        characters = 0
+      }
+      characters += size
+      if (state === 'firing') news.firing.push({ labels, annotations, value, activeAtMs, firedAtMs, validUntilMs })
+      else news.resolved.push(labelsKey(labels))
+    }
+    this.#publish(news)
+  }
+
+  /** The alerts of a rule that fire, as far as Alertmanagers know. */
+  of(rule: string): SentAlert[] {
+    return [...(this.#rules.get(rule)?.values() ?? [])].filter((alert) => this.#isValid(alert))
+  }
+
+  stop(): void {
+    this.#unsubscribe()
+  }
+
+  #publish(news: News): void {
+    // without a connection, this node does not receive its own message
+    this.#hear(news)
+    try {
+      this.#bus.publish(subject, { body: news })
+    } catch {
+      // the servers have a smaller limit: the next node relies on the series ALERTS
+    }
+  }
+
+  #hear({ rule, firing, resolved }: News): void {
+    const alerts = this.#rules.get(rule) ?? new Map<string, SentAlert>()
+    this.#rules.set(rule, alerts)
+    for (const alert of firing) alerts.set(labelsKey(alert.labels), alert)
+    for (const key of resolved) alerts.delete(key)
+    if (this.#clock.monotonicMs() - this.#sweptMs > sweepEveryMs) this.#sweep()
+  }
+
+  #isValid({ validUntilMs }: SentAlert): boolean {
+    return validUntilMs !== null && validUntilMs > this.#clock.nowMs()
+  }
+
+  #sweep(): void {
+    this.#sweptMs = this.#clock.monotonicMs()
+    for (const [rule, alerts] of this.#rules) {
+      for (const [key, alert] of alerts) if (!this.#isValid(alert)) alerts.delete(key)
+      if (alerts.size === 0) this.#rules.delete(rule)
+    }
+  }
+}

@@ -1,0 +1,111 @@
+// The state of one rule in a running group.
+import type { AlertStatus, RuleHealth, RuleStatus } from '../../protocols/bus/status.ts'
+import { mergePairs } from '../model/label-changes.ts'
+import type { Metadata } from '../model/metadata.ts'
+import type { Expr, PromqlFeatures } from '../promql/ast.ts'
+import { AlertingRule } from './alerting-rule.ts'
+import { ruleBatches } from './dependencies.ts'
+import { readExpression, type Expression } from './expression.ts'
+import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
+import { isSureWhereSeen } from './partial-data.ts'
+import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
+import { WrittenSeriesSet } from './written-series.ts'
+
+export type Rule = {
+  readonly options: RecordingRuleOptions | AlertingRule['options']
+  /** Null for a recording rule. */
+  readonly alerting: AlertingRule | null
+  readonly labels: RulePairs
+  /** The text of the expression. Its syntax tree is not kept, because it would take ten times as much memory. */
+  readonly query: string
+  readonly isSureWhereSeen: boolean
+  readonly about: MetadataRule
+  /** Metadata of the samples that were written last. */
+  metadata: Metadata | null
+  /** Slot of the last evaluation that lacked samples. */
+  lackedMs: number
+  /** Whether the alerts that another node left could not all be read, so that this is tried again. */
+  lacksAlerts: boolean
+  /** Whether another node may have left series of this rule that have yet to be ended. */
+  hasLeftSeries: boolean
+  /** Whether the last evaluation failed, for another reason than missing samples. */
+  isBroken: boolean
+  written: WrittenSeriesSet
+  health: RuleHealth
+  lastError: string
+  evaluationMs: number
+  lastEvaluationMs: number
+}
+
+/** Creates the rules of a group, and says which of them may run at the same time (null: none). The syntax trees of their expressions are not kept. */
+export function openRules(
+  options: RuleGroup,
+  shouldRestore: boolean,
+  { features, flags }: Readonly<{ features: PromqlFeatures; flags: RuleFlags }>,
+  expressions?: readonly Expression[],
+): { rules: readonly Rule[]; batches: readonly (readonly number[])[] | null } {
+  const trees: Expr[] = []
+  const rules = options.rules.map((rule, i): Rule => {
+    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore) : null
+    const { expr, text } = expressions?.[i] ?? readExpression(rule.expr, features)
+    trees.push(expr)
+    return {
+      options: rule,
+      alerting,
+      labels: alerting?.labels ?? mergePairs(options.labels, rule.labels),
+      query: text === rule.expr ? rule.expr : text,
+      isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
+      about: {
+        given: rule.kind === 'record' ? (rule.metadata ?? null) : null,
+        keepsSeries: flags.autoRecordingMetadata ? keepsSeries(expr) : null,
+        isLabelled: flags.typeAndUnitLabels,
+      },
+      metadata: null,
+      lackedMs: -Infinity,
+      lacksAlerts: false,
+      hasLeftSeries: false,
+      isBroken: false,
+      written: new WrittenSeriesSet(),
+      health: 'unknown',
+      lastError: '',
+      evaluationMs: 0,
+      lastEvaluationMs: 0,
+    }
+  })
+  const dependent = options.rules.map(({ kind, name }, i) => ({ kind, name, expr: trees[i]! }))
+  return { rules, batches: flags.concurrentEvals ? ruleBatches(dependent) : null }
+}
+
+export function ruleIdentity(rule: Rule): string {
+  return [rule.options.name, ...rule.labels].join('\xff')
+}
+
+export function statusOf(rule: Rule): RuleStatus {
+  const shared = {
+    name: rule.options.name,
+    query: rule.query,
+    labels: rule.labels,
+    health: rule.health,
+    lastError: rule.lastError,
+    evaluationMs: rule.evaluationMs,
+    lastEvaluationMs: rule.lastEvaluationMs,
+  }
+  const { alerting } = rule
+  const isTold = rule.metadata !== null && rule.about.keepsSeries !== null
+  if (alerting === null) return { kind: 'recording', ...shared, ...(isTold && { metadata: rule.metadata! }) }
+  const alerts: AlertStatus[] = []
+  for (const alert of alerting.active.values()) {
+    if (alert.resolvedAtMs !== null) continue
+    const { labels, annotations, state, activeAtMs, keepFiringSinceMs, value } = alert
+    alerts.push({ labels, annotations, state, activeAtMs, keepFiringSinceMs: keepFiringSinceMs ?? 0, value })
+  }
+  return {
+    kind: 'alerting',
+    ...shared,
+    state: rule.lastEvaluationMs === 0 ? 'unknown' : alerting.state(),
+    holdMs: alerting.options.forMs,
+    keepFiringMs: alerting.options.keepFiringForMs,
+    annotations: alerting.options.annotations,
+    alerts,
+  }
+}
