@@ -78,7 +78,7 @@ export async function judge(world: HiveWorld, workload: Workload, plan: HivePlan
   })
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
   judgeSeries(series, tell)
-  judgeClients(series, workload, { wallMs, endMs }, world.oldestMs, tell)
+  judgeClients(series, workload, endMs, tell)
   judgeScrapes(series, workload, plan, { wallMs, endMs }, tell)
   judgeRules(series, world.log, plan, { wallMs, endMs }, tell)
   judgePages(workload, plan, tell)
@@ -115,15 +115,12 @@ function judgeSeries(series: readonly SeriesColumns[], tell: Told): void {
   }
 }
 
-function judgeClients(series: readonly SeriesColumns[], workload: Workload, { wallMs, endMs }: Span, oldestMs: number, tell: Told): void {
+function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, tell: Told): void {
   for (const client of clients) {
     const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
     const stored = new Map(Array.from(found?.times ?? [], (timeMs, i) => [timeMs, found!.values[i]!]))
     const samples = workload.written.get(client)!.filter(({ timeMs }) => timeMs <= endMs)
-    // A sample that arrives too late is refused, as on a single server. While the first node of its shard changes, its writer may not hear of that
-    const lost = samples.filter(
-      ({ timeMs, ackedMs, sentMs }) => ackedMs < Infinity && sentMs + wallMs - timeMs <= oldestMs && !stored.has(timeMs),
-    )
+    const lost = samples.filter(({ timeMs, isOwed }) => isOwed && !stored.has(timeMs))
     if (lost.length > 0)
       tell(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
     for (const { timeMs, value } of samples) {

@@ -12,13 +12,15 @@ export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
 export type Scrape = Readonly<{ atMs: number; by: string }>
 export type Call = Readonly<{ atMs: number; instance: string; status: 'firing' | 'resolved'; from: string; isSure: boolean }>
-/** A sample of a client. Its value is its number. `sentMs`: the begin of the first request that was acknowledged. */
+/** A sample of a client. Its value is its number. */
 export type Written = {
   readonly timeMs: number
   readonly value: number
-  sentMs: number
   ackedMs: number
-  isPending: boolean
+  /** Since when queries must see it: a copy has applied it. */
+  readableMs: number
+  /** Whether a request was acknowledged that began before the sample was too old. While the first node of a shard changes, a writer may not hear of a refusal. */
+  isOwed: boolean
   isTooOld: boolean
 }
 
@@ -124,9 +126,9 @@ export class Workload {
       const sample: Written = {
         timeMs: clock.nowMs(),
         value: samples.length,
-        sentMs: Infinity,
         ackedMs: Infinity,
-        isPending: false,
+        readableMs: Infinity,
+        isOwed: false,
         isTooOld: false,
       }
       samples.push(sample)
@@ -151,7 +153,7 @@ export class Workload {
       times: null,
       timeMs: sample.timeMs,
     }
-    const sentMs = clock.monotonicMs()
+    const isInTime = clock.nowMs() - sample.timeMs <= this.#world.oldestMs
     const answer = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
@@ -160,8 +162,8 @@ export class Workload {
         // A node that stood still may find out much later that another node has accepted the sample
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#tell(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
-        sample.isPending = pending
-        sample.sentMs = Math.min(sample.sentMs, sentMs)
+        sample.isOwed ||= isInTime
+        if (isInTime && !pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },
@@ -200,7 +202,7 @@ export class Workload {
       const samples = this.written.get(client)!
       // An incomplete answer must say so
       const owedBy = ({ lacks }: typeof counts): Written[] =>
-        lacks === undefined ? samples.filter(({ ackedMs, isPending }) => ackedMs <= beganMs && !isPending) : []
+        lacks === undefined ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
       const readable = owedBy(counts)
       const within = (some: readonly Written[]): number =>
         some.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length
