@@ -62,7 +62,7 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
       answered[isPartial ? 'partial' : 'whole']++
       for (const client of clients) {
         const samples = workload.written.get(client).filter(({ timeMs }) => timeMs <= nowMs - delayMs)
-        const readable = samples.filter(({ ackedMs, isPending }) => ackedMs <= beganMs && !isPending)
+        const readable = samples.filter(({ readableMs }) => readableMs <= beganMs)
         const count = counts.values[counts.labels.findIndex((labels) => labelValue(labels, 'client') === client)] ?? 0
         const told = `seed ${seed}, ${beganMs / 1000} s: ${node.name} counts ${count} of ${readable.length} to ${samples.length}\n${world.log.slice(-40).join('\n')}`
         expect(count, told).toBeLessThanOrEqual(samples.length)

@@ -1,9 +1,10 @@
-// While the NATS servers are away, nodes show each other the records that they keep. A copy that has missed some gets them later, and says so until then.
+// A second fault while the NATS servers are away. A copy that has missed kept records gets them later, and says so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/gaps.ts'
 import { operations } from '../../actors/storage-shard/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
+import { alertmanagers, hosts } from '../../src/server/simulation/configuration.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
@@ -54,5 +55,26 @@ it.each(Object.keys(troubles))('no answer lacks a kept sample silently after eac
     await world.clock.advance(12_000)
     for (const node of world.nodes) expect(await read(node)).toEqual({ missing: [], warnings: [] })
   }
+  world.end()
+})
+
+it.each(names)('other nodes scrape and alert for node %s, which dies together with the servers', { timeout: 120_000 }, async (dying) => {
+  const rng = seededRng(7)
+  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
+  calm(world)
+  const workload = new Workload(world, rng.fork(), [{ host: 'h0', fromMs: 10_000, toMs: Infinity }])
+  for (const host of alertmanagers) world.startAlertmanager(host)
+  for (const name of names) {
+    world.startNode(name)
+    await world.clock.advance(2_000)
+  }
+  await world.clock.advance(40_000)
+  world.nats.away(true)
+  world.crash(dying)
+  await world.clock.advance(70_000)
+  const lateMs = world.clock.monotonicMs() - 10_000
+  expect(hosts.filter((host) => workload.scrapes.get(host).at(-1).atMs < lateMs)).toEqual([])
+  expect(workload.calls.map(({ status }) => status)).toEqual(['firing'])
+  expect(workload.broken).toEqual([])
   world.end()
 })

@@ -29,7 +29,7 @@ it.each([0, 40_000])('answers say what they lack when the last node comes back a
   clock.after(awayMs, () => world.startNode('c'))
   const seen = { whole: 0, partial: 0 }
   for (const endMs = clock.monotonicMs() + awayMs + 12_000; clock.monotonicMs() < endMs; await clock.advance(100)) {
-    const acknowledged = [...workload.written.values()].flat().filter(({ ackedMs, isPending }) => ackedMs < Infinity && !isPending)
+    const acknowledged = [...workload.written.values()].flat().filter(({ readableMs }) => readableMs < Infinity)
     for (const { name, storage } of world.nodes) {
       const gaps = new Gaps({ startMs: 0, endMs: clock.nowMs() })
       const question = { matchers: written, startMs: 0, endMs: gaps.endMs, samplesMax: 1e6 }

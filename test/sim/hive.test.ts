@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { laterKinds, type Fault } from '../../src/server/simulation/faults.ts'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes.ts'
-import { planOf, planOfLength } from '../../src/server/simulation/plan.ts'
+import { absencesPlan, planOf, planOfLength } from '../../src/server/simulation/plan.ts'
 
 const isLong = process.env['LONG'] === '1'
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 8))
@@ -32,7 +32,9 @@ it('sends all that it stores', { timeout }, async () => {
 })
 
 /** What once broke a promise, with the seed, and the faults that are left of it; without them, all that the seed plans. */
-const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolean; faults?: readonly Partial<Fault>[] }>>> = {
+const found: Readonly<
+  Record<string, Readonly<{ seed: number; isSending?: boolean; hasAbsences?: boolean; faults?: readonly Partial<Fault>[] }>>
+> = {
   'a node that was drained dropped what only its partial copy had': { seed: 5200897 },
   'a node that was being drained lost contact, and answered without what others had written since': {
     seed: 8701153,
@@ -69,6 +71,39 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
     faults: [
       { kind: 'node is cut off together with its NATS server', who: 'b', shard: 2, degree: 0.85, atMs: 28_750, forMs: 709 },
       { kind: 'node crashes', who: 'a', atMs: 30_350, forMs: 8_994 },
+    ],
+  },
+  'a whole copy lacked the blocks that had the names of those of a partial one': {
+    seed: 168,
+    hasAbsences: true,
+    faults: [
+      { kind: 'node stands still', who: 'b', other: 'a', shard: 1, degree: 0.3, atMs: 91_431, forMs: 93_687 },
+      { kind: 'node stands still', who: 'a', other: 'b', shard: 0, degree: 0.66, atMs: 138_370, forMs: 61_951 },
+    ],
+  },
+  'a lone node behind a split took a silent one for dead, which had returned': {
+    seed: 521,
+    hasAbsences: true,
+    faults: [
+      { kind: 'a node is drained', who: 'c', other: 'a', shard: 3, degree: 0.68, atMs: 30_352, forMs: 4_382 },
+      { kind: 'node stands still', who: 'a', other: 'b', shard: 2, degree: 0.24, atMs: 45_724, forMs: 56_735 },
+      { kind: 'node is cut off together with its NATS server', who: 'b', other: 'a', shard: 2, degree: 0.5, atMs: 76_990, forMs: 96_256 },
+    ],
+  },
+  'an alert expired while the node that took it over waited for samples': {
+    seed: 380,
+    hasAbsences: true,
+    faults: [
+      { kind: 'node is cut off together with its NATS server', who: 'b', other: 'c', shard: 1, degree: 0.97, atMs: 151_770, forMs: 49_455 },
+      { kind: 'more nodes crash than there are copies', who: 'c', other: 'a', shard: 1, degree: 0.92, atMs: 154_562, forMs: 24_808 },
+    ],
+  },
+  'a group that had moved away waited for samples, and delayed those that came': {
+    seed: 122,
+    hasAbsences: true,
+    faults: [
+      { kind: 'nodes move to other NATS servers', who: 'c', other: 'a', shard: 2, degree: 0.84, atMs: 44_626, forMs: 9_981 },
+      { kind: 'more nodes crash than there are copies', who: 'c', other: 'b', shard: 1, degree: 0.82, atMs: 58_524, forMs: 150_105 },
     ],
   },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
@@ -351,8 +386,8 @@ const found: Readonly<Record<string, Readonly<{ seed: number; isSending?: boolea
 }
 /** What else a seed decides changes with the program, so that one without a list of faults is hardly more than any other seed. */
 const tried = Object.entries(found).filter(([, { faults }]) => isLong || faults !== undefined)
-it.each(tried)('no longer: %s', { timeout }, async (_, { seed, isSending = false, faults }) => {
-  const planned = planOfLength(seed)
+it.each(tried)('no longer: %s', { timeout }, async (_, { seed, isSending = false, hasAbsences = false, faults }) => {
+  const planned = hasAbsences ? absencesPlan(seed) : planOfLength(seed)
   // kinds of faults that came later are no part of what was found
   const plan = { ...planned, faults: planned.faults.filter(({ kind }) => !laterKinds.includes(kind)), isSending }
   const whole = faults?.map((fault): Fault => ({

@@ -1,7 +1,7 @@
 // A shard takes a record of the log once, however often a publisher whose answer was lost has appended it.
 import { expect, it } from 'vitest'
 import { countsLength, Shard } from '../../../actors/storage-shard/shard.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { markKept, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -36,4 +36,16 @@ it('a record that comes twice is applied once, after a snapshot as well', () => 
   again.restore(shard.state().state)
   again.apply(3, 5, 1, record, counts, [])
   expect([...counts]).toEqual(once)
+})
+
+it('a copy that begins in the middle of the log lacks samples until its first record that has not waited on a disk', () => {
+  const chunks = new ChunkStore(simulatedDisk(seededRng(1)), () => '/chunks', 1 << 20)
+  const shard = new Shard(0, new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 100_000 }), new ExemplarRing(0), silentLogger)
+  const [kept, fresh] = [1_000, 60_000].map((appendedMs) => new WriteBatchBuilder().encode(appendedMs))
+  markKept(kept, 3_600_000)
+  shard.skip(10)
+  shard.apply(11, 5, 1, kept, new Float64Array(countsLength), [])
+  expect(shard.lacksUntilMs).toBe(Infinity)
+  shard.apply(12, 5, 2, fresh, new Float64Array(countsLength), [])
+  expect(shard.lacksUntilMs).toBe(60_000)
 })
