@@ -1,14 +1,32 @@
-// More nodes die than there are copies of a shard. Who is left answers with what there is and says what is missing, keeps alerts that fire, and sees new outages.
+// More nodes die than there are copies of a shard, or a split leaves a node alone. Who is left answers with what there is and says what is missing, keeps alerts that fire, and sees new outages.
+import { once } from 'node:events'
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterAll, describe, expect, it } from 'vitest'
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.ts'
 import { freePort, until } from '../support/processes.ts'
-import { AlertNotes } from '../support/hive-load.ts'
+import { AlertNotes, Writer } from '../support/hive-load.ts'
 import { Exporter } from '../support/exporter.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
 const jobs = 12
 /** Five series of each target: so many that every node lacks some, however their labels hash. */
 const ofTargets = 'count({__name__=~"up|scrape_.+"})'
+
+/** Passes connections on to a port of loopback, until it is cut. */
+async function relay(port: number): Promise<{ address: string; cut: () => void }> {
+  const sockets: Socket[] = []
+  const server = createServer((near) => {
+    const far = connect(port, '127.0.0.1')
+    for (const socket of [near, far]) sockets.push(socket.on('error', () => [near, far].forEach((one) => one.destroy())))
+    near.pipe(far).pipe(near)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const cut = (): void => {
+    server.close()
+    for (const socket of sockets) socket.destroy()
+  }
+  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, cut }
+}
 
 describe.skipIf(natsMissing)('hive', () => {
   const homes: ServerHome[] = []
@@ -89,5 +107,42 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
     const since = notes.told.filter(({ atMs }) => atMs > killedMs)
     expect(since.filter(({ name, isOver }) => isOver && /^down[0567]$/.test(name))).toEqual([])
     expect(since.filter(({ name, isOver }) => !isOver && name.startsWith('gone'))).toEqual([])
+  }, 180_000)
+
+  it('warns on the one of two nodes that is cut off from NATS and the other', async () => {
+    const nats = await startNats()
+    const ports = [await freePort(), await freePort()]
+    const relays = await Promise.all([...ports, Number(new URL(nats.url).port)].map(relay))
+    const cut = (): void => relays.forEach((one) => one.cut())
+    ends.push(async () => cut(), () => nats.close()) // prettier-ignore
+    const two: Server[] = []
+    for (const [n, url] of [nats.url, `nats://${relays[2]!.address}`].entries()) {
+      const flags = [
+        `--cluster.nats=${url}`,
+        `--cluster.address=http://${relays[n]!.address}`,
+        `--cluster.name=n${n}`,
+        '--cluster.shards=2',
+      ]
+      const home = new ServerHome({ config: '', listen: `127.0.0.1:${ports[n]}`, flags: [...flags, '--web.enable-remote-write-receiver'] })
+      homes.push(home)
+      two.push(await home.start())
+      nodes.push(two[n]!)
+    }
+    const [first, apart] = two as [Server, Server]
+    await until('the hive has settled', async () => (await first.api<{ settled: boolean }>('cluster')).settled, 60_000, 200)
+    const writer = new Writer('w', 10, () => [first], () => first) // prettier-ignore
+    writer.start()
+    await until('samples are written', () => writer.acknowledged >= 2, 20_000)
+    cut()
+    const before = writer.acknowledged
+    await until('more samples are written', () => writer.acknowledged >= before + 3, 60_000)
+    await writer.stop()
+
+    const response = await fetch(`${apart.url}/api/v1/query?query=sum(count_over_time(written[1h]))`)
+    const { data, warnings } = await response.json()
+    expect(Number(data.result[0].value[1])).toBeLessThan(10 * writer.acknowledged)
+    expect(warnings).toEqual([expect.stringContaining('because this part of the hive is cut off')])
+    expect([await apart.metric('promhive_cluster_cut_off'), await first.metric('promhive_cluster_cut_off')]).toEqual([1, 0])
+    expect(await first.value('sum(count_over_time(written[1h]))')).toBe(10 * writer.acknowledged)
   }, 180_000)
 })
