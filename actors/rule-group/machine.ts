@@ -4,8 +4,8 @@ import { slotBefore } from '../../src/rules/slots.ts'
 /** The rule group that the machine controls; GroupState in src/rules is one. `evaluate` and `restore` reject only because of bugs. */
 export interface GroupWork {
   readonly shouldRestore: boolean
-  /** Whether samples could not be read since the last call of `lastSlot`. If the group is late then, that does not show that it is too slow. */
-  readonly hasLacked: boolean
+  /** Whether an evaluation since the last call of `lastSlot` was quick, or could not read samples. If the group is late then, that does not show that it is too slow. */
+  readonly canCatchUp: boolean
   evaluate(slotMs: number): Promise<void>
   restore(): Promise<void>
   /** The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage does not answer. */
@@ -116,7 +116,7 @@ export const ruleGroup = setup({
     slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || context.slotMs - latestSlot(context) > context.intervalMs,
     slotsHavePassed: ({ context }) =>
       context.isShared &&
-      (!context.isBehind || context.work.hasLacked) &&
+      (!context.isBehind || context.work.canCatchUp) &&
       context.slotMs >= context.levelMs &&
       latestSlot(context) - context.slotMs > context.intervalMs,
     stopping: ({ context }) => context.stopping,

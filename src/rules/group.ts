@@ -90,8 +90,8 @@ export class GroupState {
   readonly key: string
   /** Whether `for` state is to be restored after the second evaluation. */
   shouldRestore: boolean
-  /** Whether samples could not be read since the last call of `lastSlot`. */
-  hasLacked = false
+  /** See GroupWork in actors/rule-group/machine.ts. */
+  canCatchUp = false
   readonly #environment: RuleEnvironment
   readonly #query: QueryFunction
   readonly #origin: QueryOrigin
@@ -144,6 +144,7 @@ export class GroupState {
       for (const rule of this.#rules) if (rule.hasLeftSeries) await this.#endLeftSeries(rule, slotMs).catch(() => {})
     }
     this.#evaluationMs = monotonicMs() - started
+    this.canCatchUp ||= this.#evaluationMs < this.intervalMs / 2
     this.#lastEvaluationMs = startMs
     const seconds = this.#evaluationMs / 1000
     metrics.observeGroup(seconds)
@@ -257,7 +258,7 @@ export class GroupState {
     } catch (thrown) {
       this.#failed(rule, messageOf(thrown))
       rule.isBroken = !(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')
-      this.hasLacked ||= !rule.isBroken
+      this.canCatchUp ||= !rule.isBroken
       metrics.evaluationFailures.labels(this.key).inc()
       const isCanceled = thrown instanceof PromhiveError && thrown.code === 'QUERY_CANCELED'
       const told = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
@@ -364,9 +365,9 @@ export class GroupState {
     const recording = this.#rules.flatMap(({ alerting, options, labels }) => (alerting === null ? [{ name: options.name, labels }] : []))
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }
     // this stays if the look fails
-    this.hasLacked = true
+    this.canCatchUp = true
     const last = await lastWrittenMs(recording, range, selectLast, this.#abort.signal)
-    this.hasLacked = false
+    this.canCatchUp = false
     return last === null ? null : last + offsetMs
   }
 

@@ -262,7 +262,7 @@ export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void
   const open = new Map<string, { count: number; end: () => void }>()
   for (const fault of faults) {
     const { kind, atMs, forMs, who } = fault
-    const place = `${kind} ${who} ${fault.shard}`
+    const place = `${kind} ${who} ${kind === 'more nodes crash than there are copies' ? fault.other : fault.shard}`
     world.clock.after(atMs, () => {
       world.say(`---- ${printFault(fault)}`)
       const known = open.get(place) ?? { count: 0, end: () => {} }
