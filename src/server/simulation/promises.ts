@@ -135,6 +135,8 @@ type Span = Readonly<{ wallMs: number; endMs: number }>
 
 function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan: HivePlan, { wallMs, endMs }: Span, tell: Told): void {
   const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
+  // A move waits for nodes that are down, so that it may end after the other faults
+  const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
   for (const host of hosts) {
     const ofHost = (name: string): SeriesColumns | undefined =>
       series.find((one) => nameOf(one) === name && labelValue(one.labels, 'instance') === `${host}:80`)
@@ -162,7 +164,7 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
         tell(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
     })
     // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the same slot
-    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + 2 * takeoverMs)
+    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
     const twice = late.filter(({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2)
     if (late.length === 0 || twice.length > 1)
       tell(`${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`)
