@@ -324,14 +324,14 @@ export class StorageWorkers {
         outbox.hurry(shard)
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
+        if (others !== undefined && (why.kind === 'regressed' || (why.kind === 'truncated' && isLaterLog(why.first, from)))) {
+          logger.warn({ shard, applied: last, ...why }, 'the servers lack records that this node has: it finds where the log continues')
+          return void this.#join(running, log, shard, last)
+        }
         if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
           this.#send(running, { kind: 'skip', shard, until: why.first - 1 })
           this.#follow(running, log, shard, why.first)
           return
-        }
-        if (others !== undefined && (why.kind === 'regressed' || (why.kind === 'truncated' && isLaterLog(why.first, from)))) {
-          logger.warn({ shard, applied: last, ...why }, 'the servers lack records that this node has: it finds where the log continues')
-          return void this.#join(running, log, shard, last)
         }
         if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
           endReplay(held)

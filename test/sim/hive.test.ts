@@ -106,6 +106,16 @@ const found: Readonly<
       { kind: 'more nodes crash than there are copies', who: 'c', other: 'b', shard: 1, degree: 0.82, atMs: 58_524, forMs: 150_105 },
     ],
   },
+  'a copy of a lost log was named partial, skipped into the new log, and never handed over its samples': {
+    seed: 9413682,
+    hasAbsences: true,
+    faults: [
+      { kind: 'NATS loses its storage', who: 'a', other: 'c', shard: 2, degree: 0.43, atMs: 46_182, forMs: 9_210 },
+      { kind: 'node is cut off together with its NATS server', who: 'c', other: 'b', shard: 3, degree: 0.9, atMs: 54_698, forMs: 157_707 },
+      { kind: 'node crashes', who: 'a', other: 'c', shard: 2, degree: 0.89, atMs: 98_840, forMs: 106_173 },
+      { kind: 'node stands still', who: 'c', other: 'a', shard: 1, degree: 0.98, atMs: 172_289, forMs: 35_032 },
+    ],
+  },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
     faults: [

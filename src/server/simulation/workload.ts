@@ -3,7 +3,7 @@ import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { Cancel } from '../../base/cancel.ts'
 import type { Rng } from '../../base/rng.ts'
 import { labelValue } from '../../model/labels.ts'
-import { hosts, intervalMs, registered, registry } from './configuration.ts'
+import { evaluationMs, hosts, intervalMs, registered, registry } from './configuration.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 
 /** A broken promise. `atMs`: the time to which it refers, from the start of the simulation; null: the end. */
@@ -110,7 +110,10 @@ export class Workload {
       this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
       // The end of an outage may be reported when the next one has just begun. In this case the rule has seen a sample from the time in between
       const endedMs = atMs - Math.min(toldLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
-      if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - seenMs))
+      // An alert from before this outage may also expire, until the rule has had the time to fire again
+      const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs
+      const beforeMs = seenMs + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
+      if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - beforeMs))
         this.broken.push({ promise: `${from} tells the pager that ${instance} is back, and it is down`, atMs, isFalseEnd: true })
       this.#world.say(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
     }
