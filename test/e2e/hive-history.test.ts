@@ -82,11 +82,15 @@ describe.skipIf(natsMissing)('the bucket of a hive', () => {
       [windowMs, windowMs + 2 * hour, 3],
     ])
     for (const node of nodes) {
-      // other nodes hear of the upload a moment later
-      const data = await until('nothing waits any more', async () => {
-        const answer = (await (await fetch(`${node.url}/api/promhive/history`)).json()) as { data: HistoryOverview }
-        return answer.data.waiting.length === 0 ? answer.data : null
-      })
+      // the work may have moved to another node, which finds in its next round, within 30 s, that later windows are empty
+      const data = await until(
+        'nothing waits any more',
+        async () => {
+          const answer = (await (await fetch(`${node.url}/api/promhive/history`)).json()) as { data: HistoryOverview }
+          return answer.data.waiting.length === 0 ? answer.data : null
+        },
+        45_000,
+      )
       expect(data.problems).toEqual([])
     }
   })

@@ -213,15 +213,19 @@ describe.skipIf(natsMissing !== '')(
       }
     })
 
-    it('TLS with certificates of both sides', () => {
+    // a handshake that takes the server more than its timeout, two seconds by default, ends without a message: no other test of this file may delay it
+    it('TLS with certificates of both sides', { concurrent: false }, () => {
       const server = { cert: file('server.pem', serverCertificate), key: file('server.key', serverKey), ca: file('ca.pem', caCertificate) }
       const client = { cert: file('client.pem', clientCertificate), key: file('client.key', clientKey) }
-      return check({ config: `tls { cert_file: "${server.cert}", key_file: "${server.key}", ca_file: "${server.ca}", verify: true }` }, [
-        [{ tls: { ca: server.ca, ...client } }, null],
-        [{ tls: { ca: server.ca } }, 'the server may want a client certificate'],
-        [{ tls: client }, 'name the CA that signed it'],
-        [{}, 'name the CA that signed it'],
-      ])
+      return check(
+        { config: `tls { cert_file: "${server.cert}", key_file: "${server.key}", ca_file: "${server.ca}", verify: true, timeout: 10 }` },
+        [
+          [{ tls: { ca: server.ca, ...client } }, null],
+          [{ tls: { ca: server.ca } }, 'the server may want a client certificate'],
+          [{ tls: client }, 'name the CA that signed it'],
+          [{}, 'name the CA that signed it'],
+        ],
+      )
     })
 
     it('TLS that the server does not have', () => check({}, [[{ tls: {} }, 'the server has no TLS, but TLS is asked for']]))
