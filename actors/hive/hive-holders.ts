@@ -273,10 +273,11 @@ export class HiveHolders implements SeriesHolders {
         isForgotten = [],
         completeMs: untilMs,
         heardMs = 0,
+        kept: newest = [],
         table: newer,
       } = known as PeerView
       if (isCutOff) cutOff.add(node)
-      kept.push(...((known as PeerView).kept ?? []))
+      kept.push(...newest)
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
         completeMs.get(shard)!.set(node, untilMs?.[i] ?? heardMs)
@@ -288,10 +289,10 @@ export class HiveHolders implements SeriesHolders {
     }
     const isWorthIt = (node: number): boolean =>
       this.#isReached(node) || this.#clock.monotonicMs() - (this.#lookedMs.get(node) ?? -Infinity) > lookAgainMs
-    const nodes = table.nodes.filter((one) => one.state !== 'left' && (one.number === number || isWorthIt(one.number)))
+    const members = table.nodes.filter((one) => one.state !== 'left')
+    const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
-    const members = table.nodes.filter((one) => one.state !== 'left')
     const unreached = members.filter((one) => !reached.has(one.number))
     // nodes that were silent before may have returned behind a split, which is likely to matter if they are half of the hive
     const isMinority = 2 * unreached.length >= members.length

@@ -100,7 +100,7 @@ export class RuleManager {
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       pausedUntilMs: ({ file, name }) => parts.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(slotIn(share, group)) === true }),
-      tell: (group, rule, alerts) => parts.firing?.tell(`${sharedKey(group)};${rule}`, alerts),
+      tell: (group, rule, alerts) => parts.firing?.tell(ruleKey(group, rule), alerts),
       notify: (expr, alerts) => parts.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
     this.#unshare = parts.share?.onChange(() => {
@@ -258,7 +258,7 @@ export class RuleManager {
     const missedFromMs = share?.missedFromMs?.(slotIn(share, options)) ?? Infinity
     const isShared = share !== undefined
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
-    if (group.isTakenOver) group.state.inherit((rule) => firing?.of(`${sharedKey(options)};${rule}`) ?? [])
+    if (group.isTakenOver) group.state.inherit((rule) => firing?.of(ruleKey(options, rule)) ?? [])
     group.actor = runtime.start({
       id: key,
       kind: 'rule-group',
@@ -324,6 +324,11 @@ function sharedFile(file: string): string {
 
 function sharedKey({ file, name }: Readonly<{ file: string; name: string }>): string {
   return groupKey({ file: sharedFile(file), name })
+}
+
+/** Names a rule in the same way on all nodes. */
+function ruleKey(group: RuleGroup, rule: string): string {
+  return `${sharedKey(group)};${rule}`
 }
 
 function slotIn(share: WorkShare, group: Readonly<{ file: string; name: string }>): number {

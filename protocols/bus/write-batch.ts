@@ -32,7 +32,7 @@ const timesArePlain = 1
 const refsArePlain = 2
 const cutsStaleSeries = 4
 const announcementsAreDated = 8
-const hasWaited = 16
+const isKept = 16
 
 /** Memory for the columns of one batch after the other. */
 export class BatchColumns {
@@ -57,14 +57,14 @@ const packing = new ByteWriter(4096)
 export function markKept(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic) return
-  view.setUint32(4, view.getUint32(4, true) | hasWaited, true)
+  view.setUint32(4, view.getUint32(4, true) | isKept, true)
   view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
 }
 
 /** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
 export function wasKept(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & hasWaited) !== 0
+  return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & isKept) !== 0
 }
 
 /** Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing. */
