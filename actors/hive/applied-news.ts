@@ -7,6 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { silentMs } from '../membership/liveness.ts'
 import { tellerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shard.ts'
+import type { HiveLog } from './hive-log.ts'
 
 export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null) => void
 type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number]
@@ -27,6 +28,7 @@ export class AppliedNews {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
+  readonly #log: Pick<HiveLog, 'unfailedMs'>
   /** By shard: when this node was last the first living one. */
   readonly #firstMs: number[] = []
   readonly #unsubscribe: () => void
@@ -35,7 +37,8 @@ export class AppliedNews {
   readonly #unsure: Applied[] = []
   #onApplied: OnApplied = () => {}
 
-  constructor(bus: Bus, membership: Membership, clock: Clock) {
+  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'unfailedMs'>) {
+    this.#log = log
     this.#clock = clock
     this.#bus = bus
     this.#membership = membership
@@ -67,9 +70,16 @@ export class AppliedNews {
   #whenUnclaimed(record: Applied, waitedMs: number): void {
     const membership = this.#membership
     const [shard] = record
-    if (waitedMs < claimedMsMax && tellerOf(membership, shard) === membership.number && membership.isClaimed(shard))
+    if (waitedMs < claimedMsMax && tellerOf(membership, shard) === membership.number && this.#mayBeClaimed(shard))
       this.#clock.after(claimedLookMs, () => this.#whenUnclaimed(record, waitedMs + claimedLookMs))
     else this.#appliedNow(...record)
+  }
+
+  /** A node that was cut off together with its server has heard its own beats all the time. So the first node may have seemed silent, and have lost contact only now. */
+  #mayBeClaimed(shard: number): boolean {
+    const { table, number } = this.#membership
+    const isStandIn = table.rows[shard]!.ready[0] !== number
+    return this.#membership.isClaimed(shard) || (isStandIn && this.#log.unfailedMs < silentMs)
   }
 
   #appliedNow(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {

@@ -10,7 +10,6 @@ import { decodeTable } from '../../protocols/bus/cluster-table.ts'
 import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/operations.ts'
-import { silentMs as silentAfterMs } from '../membership/liveness.ts'
 import { firstOf, type Membership } from '../membership/membership.ts'
 import { quietMsMax } from './hive-log.ts'
 import type { Peers } from './peers.ts'
@@ -70,8 +69,8 @@ type View = Readonly<{
   forgotten: ReadonlySet<number>
   /** By shard and node: wall time until which the copy had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /** Shards of which an unreachable node may have written or acknowledged records that no reached node knows of. */
-  outdated: ReadonlySet<number>
+  /** Whether a node was not reached. It may have written records that no other node knows of, even if it was silent before: it may have returned behind a split. */
+  isIncomplete: boolean
   /** By node: shards in which its copy lacks records that wait on the disks of their writers. */
   lacksKept: ReadonlyMap<number, readonly number[]>
 }>
@@ -143,7 +142,7 @@ export class HiveHolders implements SeriesHolders {
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
             else if (view!.sure.has(shard)) continue
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
-            else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
+            else if (view!.isIncomplete) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
           }
           return void answers.push(...outcome.value)
         }
@@ -293,13 +292,6 @@ export class HiveHolders implements SeriesHolders {
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
-    const unreached = members.filter((one) => !reached.has(one.number))
-    // nodes that were silent before may have returned behind a split, which is likely to matter if they are half of the hive
-    const isMinority = 2 * unreached.length >= members.length
-    const writtenUntilMs = isMinority ? Infinity : Math.max(...unreached.map((one) => this.#mayWriteUntilMs(one.number)))
-    const answeredMs = this.#clock.nowMs() - this.#own.quietMs
-    // servers that answer for other logs say nothing about this one: it may have had no leader since a copy missed its last record
-    const isOutdated = (shard: number): boolean => Math.min(answeredMs, Math.max(...completeMs.get(shard)!.values())) < writtenUntilMs
     const isForgotten = (shard: number, i: number): boolean => {
       const { ready } = table.rows[shard]!
       return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
@@ -313,7 +305,7 @@ export class HiveHolders implements SeriesHolders {
       lost,
       forgotten: new Set(shards.filter(isForgotten)),
       completeMs,
-      outdated: new Set(shards.filter(isOutdated)),
+      isIncomplete: members.some((one) => !reached.has(one.number)),
     }
   }
 
@@ -328,12 +320,6 @@ export class HiveHolders implements SeriesHolders {
       return [node, ((await answer.catch(() => all)) as number[] | null) ?? []]
     }
     return new Map(await Promise.all(table.nodes.map((one) => ask(one.number))))
-  }
-
-  /** The wall time until which an unreachable node may have written: until its silence was noticed. */
-  #mayWriteUntilMs(node: number): number {
-    const membership = this.#membership
-    return membership.isAlive(node) ? Infinity : this.#clock.nowMs() - membership.unheardMs(node) + silentAfterMs
   }
 
   /** Assigns shards to nodes. `without`: shards for which no node remains. */

@@ -101,6 +101,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.unsureMs > quietMsMax ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
   }
 
+  /** Time since the servers last left a request unanswered. */
+  get unfailedMs(): number {
+    return this.#clock.monotonicMs() - this.#unheardMs
+  }
+
   /** The end of a log, for callers that must not miss a record. Throws UNAVAILABLE if it is uncertain. */
   async endOf(shard: number): Promise<number> {
     const { end } = await this.refresh(shard)

@@ -126,15 +126,6 @@ export class Liveness {
   silenceMs(node: number): number {
     if (node === this.#own) return 0
     const untilMs = this.isCutOff ? this.#cutOffMs! : this.#clock.monotonicMs()
-    return Math.max(0, untilMs - this.#silentFromMs(node))
-  }
-
-  /** Like `silenceMs`, with the time for which this node has been cut off since. */
-  unheardMs(node: number): number {
-    return this.#clock.monotonicMs() - this.#silentFromMs(node)
-  }
-
-  #silentFromMs(node: number): number {
-    return Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs)
+    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs))
   }
 }

@@ -52,8 +52,6 @@ export interface Membership {
   isAlive(node: number): boolean
   /** For how many ms a node has been silent. */
   silenceMs(node: number): number
-  /** Like `silenceMs`, but goes on counting while this node is cut off. */
-  unheardMs(node: number): number
   /** Whether another living node may still take itself for the first one of a shard, and answer queries without a look at the end of the log. */
   isClaimed(shard: number): boolean
   /** The time since this node last heard such a claim. */

@@ -124,10 +124,6 @@ export class NodeMembership implements Membership {
     return this.#liveness.silenceMs(node)
   }
 
-  unheardMs(node: number): number {
-    return this.#liveness.unheardMs(node)
-  }
-
   isClaimed(shard: number): boolean {
     if (this.isCutOff) return false
     const { nodes, rows } = this.table

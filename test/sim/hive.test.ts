@@ -116,6 +116,22 @@ const found: Readonly<
       { kind: 'node stands still', who: 'c', other: 'a', shard: 1, degree: 0.98, atMs: 172_289, forMs: 35_032 },
     ],
   },
+  'two nodes without NATS took the third for dead, which had returned on the other side': {
+    seed: 9500434,
+    faults: [
+      { kind: 'node crashes', who: 'a', other: 'c', shard: 3, degree: 0.58, atMs: 27_640, forMs: 12_143 },
+      { kind: 'two nodes are cut off from NATS and the others', who: 'b', other: 'c', shard: 2, degree: 0.66, atMs: 33_781, forMs: 25_114 },
+    ],
+  },
+  'a node came back with its NATS server, and stood in for one that had lost contact only just now': {
+    seed: 9505670,
+    faults: [
+      { kind: 'messages are lost, late and doubled', who: 'c', other: 'a', shard: 2, degree: 0.37, atMs: 17_050, forMs: 4_373 },
+      { kind: 'node is cut off together with its NATS server', who: 'b', other: 'a', shard: 2, degree: 0.24, atMs: 20_627, forMs: 15_373 },
+      { kind: 'node is cut off from everyone', who: 'c', other: 'a', shard: 0, degree: 0.98, atMs: 28_076, forMs: 3_651 },
+      { kind: 'node is cut off from NATS', who: 'a', other: 'c', shard: 1, degree: 0.88, atMs: 35_699, forMs: 3_037 },
+    ],
+  },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
     faults: [

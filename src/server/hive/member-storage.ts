@@ -117,7 +117,7 @@ export class MemberStorage implements HivePart {
     const { membership, disk, dataDirectory } = parts
     this.horizon = new RetentionHorizon(parts.bus)
     this.#log = new HiveLog(parts.log, parts.clock)
-    this.#news = new AppliedNews(parts.bus, membership, parts.clock)
+    this.#news = new AppliedNews(parts.bus, membership, parts.clock, this.#log)
     this.#peers = new Peers(parts.http, membership, parts.clock)
     this.#changes = new LogChanges({
       ...parts,

@@ -250,8 +250,7 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
     for (let i = 1; i < times.length; i++)
       for (let slotMs = times[i - 1]! + evaluationMs - wallMs; slotMs < times[i]! - wallMs; slotMs += evaluationMs) {
         if (
-          isSomebodyThere(plan, slotMs) &&
-          isSomebodyThere(plan, slotMs + waitingMs) &&
+          [slotMs - takeoverMs, slotMs, slotMs + waitingMs].every((atMs) => isSomebodyThere(plan, atMs)) &&
           !isTornApart(plan, slotMs) &&
           !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < evaluationMs / 2)
         )

@@ -35,6 +35,7 @@ const seenMs = intervalMs + 2_000
 /** If an end is reported later than this, it is judged as if it had been reported at this time. */
 const toldLateMsMax = 20_000
 const retryMs = 500
+const writeTimeoutMs = 10_000
 const readDelayMs = 10_000
 
 export class Workload {
@@ -156,7 +157,7 @@ export class Workload {
       times: null,
       timeMs: sample.timeMs,
     }
-    const isInTime = clock.nowMs() - sample.timeMs <= this.#world.oldestMs
+    const sentMs = clock.nowMs()
     const answer = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
@@ -165,6 +166,8 @@ export class Workload {
         // A node that stood still may find out much later that another node has accepted the sample
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#tell(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
+        // A node that stood still begins with a request only when it continues, long after the client has given up
+        const isInTime = Math.max(sentMs, clock.nowMs() - writeTimeoutMs) - sample.timeMs <= this.#world.oldestMs
         sample.isOwed ||= isInTime
         if (isInTime && !pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
@@ -173,7 +176,7 @@ export class Workload {
       () => false,
     )
     // A crashed node does not answer
-    return Promise.race([answer, clock.sleep(10_000).then(() => false)])
+    return Promise.race([answer, clock.sleep(writeTimeoutMs).then(() => false)])
   }
 
   async #read(): Promise<void> {

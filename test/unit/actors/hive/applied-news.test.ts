@@ -4,6 +4,8 @@ import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { AppliedNews } from '../../../../actors/hive/applied-news.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shard.ts'
 
+const answering = { unfailedMs: Infinity }
+
 it('the first living node of a shard tells its writers', async () => {
   const clock = simulatedClock(1.7e12)
   const dead = new Set()
@@ -11,7 +13,7 @@ it('the first living node of a shard tells its writers', async () => {
   const nodes = [1, 2, 3].map((number) => {
     const bus = { publish: (subject) => told.push(`${number} tells ${subject}`), subscribe: () => () => {} }
     const table = { rows: [{ ready: [1, 2], learning: [3] }] }
-    return new AppliedNews(bus, { number, table, isAlive: (node) => !dead.has(node), isClaimed: () => false }, clock)
+    return new AppliedNews(bus, { number, table, isAlive: (node) => !dead.has(node), isClaimed: () => false }, clock, answering)
   })
   const applied = async (offset) => {
     for (const node of nodes) node.applied(0, offset, null, 3 * publisherEpochs + 1)
@@ -37,7 +39,12 @@ it.each([
   const told = []
   const bus = { publish: (subject) => told.push(subject), subscribe: () => () => {} }
   const table = { rows: [{ ready: [1, 2], learning: [] }] }
-  const news = new AppliedNews(bus, { number: 1, table, isAlive: () => true, isClaimed: () => clock.monotonicMs() < claimedMs }, clock)
+  const news = new AppliedNews(
+    bus,
+    { number: 1, table, isAlive: () => true, isClaimed: () => clock.monotonicMs() < claimedMs },
+    clock,
+    answering,
+  )
   news.applied(0, 1, null, 3 * publisherEpochs + 1)
   await clock.advance(waitMs - 50)
   expect(told).toEqual([])

@@ -57,7 +57,6 @@ function hive({
       return world.cutOff.has(1)
     },
     isAlive: (node) => !world.dead.has(node),
-    unheardMs: (node) => (world.dead.has(node) ? 60_000 : 0),
     onChange: () => () => {},
     learn: () => {},
   }
