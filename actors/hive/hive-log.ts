@@ -23,7 +23,7 @@ const fullMs = 30_000
 const unansweredMs = 5_000
 /** A node that has had no answer from the NATS servers for this time does not know whether others have written since. */
 export const quietMsMax = 3_000
-/** How long a writer keeps a record that copies have applied: their nodes write it to disk up to a second later (received-records.ts). */
+/** How long a writer keeps a record that copies have applied: their nodes write it to disk a little later (received-records.ts). */
 const freshMs = 10_000
 
 /** A record that this node can send again. `offset` is Infinity if the servers have lost it. */

@@ -1,5 +1,5 @@
 // Keeps on this node's disk the records that its copies have received since their newest snapshots. The NATS servers have them too, but may lose them while
-// all nodes with a shard are down. New records are written together once a second, which costs next to nothing.
+// all nodes with a shard are down. New records are written together ten times a second at most, which costs next to nothing.
 //
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
@@ -15,7 +15,9 @@ import type { LogRecord } from '../../cluster/ports.ts'
 export type ReceivedRecordsParts = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
 /** For how long a record may be in the memory of this node alone; its writer keeps it for longer (hive-log.ts). */
-export const writeEveryMs = 1_000
+export const writeEveryMs = 100
+/** After a failed write, each attempt begins a new file. */
+const retryMs = 1_000
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
 const magic = 0x52524850
@@ -94,7 +96,7 @@ export class ReceivedRecords {
   #writeLater(): void {
     if (this.#isWaiting) return
     this.#isWaiting = true
-    this.#parts.clock.after(writeEveryMs, () => {
+    this.#parts.clock.after(this.#hasFailed ? retryMs : writeEveryMs, () => {
       this.#isWaiting = false
       void this.write()
     })

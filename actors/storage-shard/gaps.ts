@@ -47,7 +47,7 @@ export class Gaps {
     this.#logLost.add(shard)
   }
 
-  /** Nodes have crashed, and cannot ask the servers for the records of their last second. */
+  /** Nodes have crashed, and cannot ask the servers for the last records that they received. */
   lacksNewest(shard: number): void {
     this.#forgotten.add(shard)
   }

@@ -36,6 +36,8 @@ const cutOffKinds: readonly FaultKind[] = [
   'node is cut off from NATS',
   'node is cut off from everyone',
   'two nodes are cut off from NATS and the others',
+  // a server without the others stores nothing
+  'node is cut off together with its NATS server',
 ]
 const aloneKinds: readonly FaultKind[] = ['node is cut off from everyone', 'node is cut off together with its NATS server']
 
