@@ -132,6 +132,14 @@ const found: Readonly<
       { kind: 'node is cut off from NATS', who: 'a', other: 'c', shard: 1, degree: 0.88, atMs: 35_699, forMs: 3_037 },
     ],
   },
+  'NATS lost its storage, and both nodes with a shard crashed within a second': {
+    seed: 9607668,
+    faults: [
+      { kind: 'NATS is away', who: 'b', other: 'a', shard: 2, degree: 0.86, atMs: 32_136, forMs: 2_788 },
+      { kind: 'NATS loses its storage', who: 'a', other: 'c', shard: 2, degree: 0.35, atMs: 50_812, forMs: 13_665 },
+      { kind: 'more nodes crash than there are copies', who: 'a', other: 'b', shard: 1, degree: 0.36, atMs: 51_553, forMs: 42_750 },
+    ],
+  },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
     faults: [

@@ -51,3 +51,22 @@ it.each([
   await clock.advance(100)
   expect(told).toEqual(['hive.applied.3'])
 })
+
+it.each([
+  ['a stand-in waits until the servers have answered for some seconds', 2, 5_000],
+  ['the first node of the table does not', 1, 0],
+])('after an outage, %s', async (_, number, waitMs) => {
+  const clock = simulatedClock(1.7e12)
+  const toldMs = []
+  const bus = { publish: () => toldMs.push(clock.monotonicMs()), subscribe: () => () => {} }
+  const membership = { number, table: { rows: [{ ready: [1, 2] }] }, isAlive: (node) => node === number, isClaimed: () => false }
+  const log = {
+    get unfailedMs() {
+      return clock.monotonicMs()
+    },
+  }
+  new AppliedNews(bus, membership, clock, log).applied(0, 1, null, 3 * publisherEpochs + 1)
+  await clock.settle()
+  await clock.advance(10_000)
+  expect(toldMs).toEqual([waitMs])
+})

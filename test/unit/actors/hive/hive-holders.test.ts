@@ -162,6 +162,13 @@ it('says that samples may be missing while the servers have lost a log', async (
   ])
 })
 
+it('without NATS, a node that was dead before may have returned behind a split', async () => {
+  const { query } = hive({ cutOff: [1, 2], dead: [3], quietMs: 10_000 })
+  const gaps = gapsOf()
+  await query(gaps)
+  expect(gaps.warnings()).toEqual([expect.stringContaining('because this part of the hive is cut off')])
+})
+
 it('says since when a part of the hive that is cut off may lack samples', async () => {
   const { query, asked } = hive({ cutOff: [1, 2], unreached: [3] })
   const gaps = gapsOf()
