@@ -69,8 +69,8 @@ type View = Readonly<{
   forgotten: ReadonlySet<number>
   /** By shard and node: wall time until which the copy had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /** Whether a node was not reached. It may have written records that no other node knows of, even if it was silent before: it may have returned behind a split. */
-  isIncomplete: boolean
+  /** Shards with records that no reached node may know of. */
+  outdated: ReadonlySet<number>
   /** By node: shards in which its copy lacks records that wait on the disks of their writers. */
   lacksKept: ReadonlyMap<number, readonly number[]>
 }>
@@ -82,6 +82,8 @@ export class HiveHolders implements SeriesHolders {
   readonly #clock: Clock
   /** By shard: its first living node, and since when that is so. */
   readonly #firsts: { node: number; sinceMs: number }[] = []
+  /** By shard: the nodes with whole copies, and the wall time at which one last lost its place. The others may have lacked records that it had. */
+  readonly #copies: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
   readonly #silentUntilMs = new Map<number, number>()
   /** For each node, when it last failed to answer what it knows. */
   readonly #lookedMs = new Map<number, number>()
@@ -98,6 +100,8 @@ export class HiveHolders implements SeriesHolders {
     this.#membership.table.rows.forEach((row, shard) => (this.#firsts[shard] = { node: row.ready[0] ?? 0, sinceMs: -Infinity }))
     // a first node that was briefly away must settle again, even if there was no query in the meantime
     this.#membership.onChange(() => this.#firsts.forEach((_, shard) => void this.#firstOf(shard)))
+    this.#membership.table.rows.forEach(({ ready }, shard) => (this.#copies[shard] = { ready, droppedMs: -Infinity }))
+    this.#membership.onChange(() => this.#copies.forEach((_, shard) => void this.#copiesOf(shard)))
   }
 
   async askAll<Q, A>(operation: Operation<Q, A>, question: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
@@ -142,7 +146,7 @@ export class HiveHolders implements SeriesHolders {
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
             else if (view!.sure.has(shard)) continue
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
-            else if (view!.isIncomplete) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
+            else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
           }
           return void answers.push(...outcome.value)
         }
@@ -292,6 +296,12 @@ export class HiveHolders implements SeriesHolders {
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
+    // even a node that was silent before may write: it may have returned behind a split
+    const isAnyUnreached = members.some((one) => !reached.has(one.number))
+    const isOutdated = (shard: number): boolean => {
+      const { ready, droppedMs } = this.#copiesOf(shard)
+      return isAnyUnreached || ready.every((node) => (completeMs.get(shard)!.get(node) ?? 0) < droppedMs)
+    }
     const isForgotten = (shard: number, i: number): boolean => {
       const { ready } = table.rows[shard]!
       return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
@@ -305,7 +315,7 @@ export class HiveHolders implements SeriesHolders {
       lost,
       forgotten: new Set(shards.filter(isForgotten)),
       completeMs,
-      isIncomplete: members.some((one) => !reached.has(one.number)),
+      outdated: new Set(shards.filter(isOutdated)),
     }
   }
 
@@ -367,6 +377,13 @@ export class HiveHolders implements SeriesHolders {
 
   #isReached(node: number): boolean {
     return this.#clock.monotonicMs() > (this.#silentUntilMs.get(node) ?? -Infinity)
+  }
+
+  #copiesOf(shard: number): Readonly<{ ready: readonly number[]; droppedMs: number }> {
+    const known = this.#copies[shard]!
+    const { ready } = this.#membership.table.rows[shard]!
+    const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : this.#clock.nowMs()
+    return (this.#copies[shard] = { ready, droppedMs })
   }
 
   #firstOf(shard: number): Readonly<{ node: number; sinceMs: number }> {

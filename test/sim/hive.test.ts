@@ -140,6 +140,14 @@ const found: Readonly<
       { kind: 'more nodes crash than there are copies', who: 'a', other: 'b', shard: 1, degree: 0.36, atMs: 51_553, forMs: 42_750 },
     ],
   },
+  'the others were drained while a node was cut off, which then answered before it had caught up': {
+    seed: 9700552,
+    faults: [
+      { kind: 'node is cut off together with its NATS server', who: 'a', other: 'b', shard: 0, degree: 0.86, atMs: 30_490, forMs: 31_595 },
+      { kind: 'a node is drained', who: 'b', other: 'a', shard: 2, degree: 0.91, atMs: 39_109, forMs: 1_553 },
+      { kind: 'a node is drained', who: 'c', other: 'a', shard: 1, degree: 0.08, atMs: 44_670, forMs: 3_262 },
+    ],
+  },
   'an alert stayed pending on the node that took it over, so that nobody told its end': {
     seed: 9000083,
     faults: [
