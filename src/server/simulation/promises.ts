@@ -239,6 +239,16 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   return apart > 0 && apart + away > 1
 }
 
+/** Whether a group still waited for the samples of this slot when their nodes returned. One of these may take the group, and does not know of the slot. */
+function isHandedBack({ faults }: HivePlan, slotMs: number): boolean {
+  return faults.some(
+    ({ kind, atMs, forMs }) =>
+      kind === 'more nodes crash than there are copies' &&
+      Math.max(atMs, atMs + forMs - waitingMs - evaluationMs) < slotMs &&
+      slotMs < atMs + forMs,
+  )
+}
+
 /** Checks that each rule was evaluated for every slot, except for evaluations that failed with a log message, and slots at which no node was there. */
 function judgeRules(series: readonly SeriesColumns[], log: readonly string[], plan: HivePlan, { wallMs, endMs }: Span, tell: Told): void {
   for (const name of ruleSeries) {
@@ -252,7 +262,9 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
     for (let i = 1; i < times.length; i++)
       for (let slotMs = times[i - 1]! + evaluationMs - wallMs; slotMs < times[i]! - wallMs; slotMs += evaluationMs) {
         if (
-          [slotMs - takeoverMs, slotMs, slotMs + waitingMs].every((atMs) => isSomebodyThere(plan, atMs)) &&
+          isSomebodyThere(plan, slotMs) &&
+          isSomebodyThere(plan, slotMs + waitingMs) &&
+          !isHandedBack(plan, slotMs) &&
           !isTornApart(plan, slotMs) &&
           !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < evaluationMs / 2)
         )
