@@ -44,8 +44,8 @@ it.each([
       expect(Date.parse(gone.until) - lostMs).toBeLessThan(20_000)
       expect(told[0]).toContain(JSON.stringify(gone))
     }
-    // what is missing was written before that, or in the last second before all nodes ended at once
-    const [fromMs, untilMs] = gone === null ? [lostMs - writeEveryMs, lostMs] : [0, Date.parse(gone.until)]
+    // what is missing was written before that, or just before all nodes ended at once: it takes some time to reach a copy, and its disk
+    const [fromMs, untilMs] = gone === null ? [lostMs - writeEveryMs - 50, lostMs] : [0, Date.parse(gone.until)]
     const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
     const series = (await world.run(storage.holders.askAll(operations.samples, question))).flat()
     for (const [client, samples] of workload.written) {

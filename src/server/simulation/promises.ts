@@ -299,7 +299,7 @@ function judgePages({ calls }: Workload, plan: HivePlan, tell: Told): void {
       // While samples cannot be read, alerts keep their state
       faults.some(
         ({ kind, atMs, forMs }) =>
-          (laterKinds.includes(kind) || apartKinds.includes(kind)) &&
+          (laterKinds.includes(kind) || apartKinds.includes(kind) || kind === 'a stream has no leader') &&
           atMs + forMs + takeoverMs > toMs &&
           atMs + forMs + takeoverMs + 2 * evaluationMs + validMs > endMs,
       )

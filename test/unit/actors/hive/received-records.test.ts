@@ -12,16 +12,16 @@ const open = () => new ReceivedRecords({ disk, directory: '/received', clock, lo
 const recordOf = (offset) => ({ offset, publisher: 2 ** 40 + 7, sequence: offset + 0.5, bytes: new Uint8Array(500).fill(offset) })
 const offsets = async (received, shard, from) => (await Array.fromAsync(received.read(shard, from))).map(({ offset }) => offset)
 
-it('has what came until a second before a power cut, up to the first gap, until a snapshot has it', async () => {
+it('has what came until a tenth of a second before a power cut, up to the first gap, until a snapshot has it', async () => {
   const before = open()
   expect(before.isNew).toBe(true)
   for (const offset of [5, 6, 7]) before.take(0, recordOf(offset))
   before.take(1, recordOf(1))
-  await clock.advance(1_100)
-  // while the disk is full it waits
+  await clock.advance(110)
+  // while the disk is full it tries once a second, each time with a new file
   disk.setFree(0)
   for (const offset of [7, 8]) before.take(0, recordOf(offset))
-  await clock.advance(1_100)
+  await clock.advance(900)
   disk.setFree(1e9)
   before.take(0, recordOf(10))
   await clock.advance(1_100)
