@@ -4,7 +4,7 @@ import { crashPointsMin, livesAndCrashes } from '../support/storage-lives.ts'
 const seeds = Array.from({ length: process.env['LONG'] === '1' ? 100 : 7 }, (_, i) => i * 2 + 2)
 
 livesAndCrashes('keeps late samples that were acknowledged', seeds, {
-  'crash points': crashPointsMin.late,
+  'crash points': crashPointsMin,
   deletions: 15,
   'log segments trimmed': 50,
   'blocks made': 100,

@@ -5,7 +5,7 @@ import { crashEverywhere, crashPointsMin, livesAndCrashes } from '../support/sto
 const seeds = Array.from({ length: process.env['LONG'] === '1' ? 100 : 8 }, (_, i) => i * 2 + 1)
 
 livesAndCrashes('keeps what was acknowledged and invents nothing', seeds, {
-  'crash points': crashPointsMin.inOrder,
+  'crash points': crashPointsMin,
   deletions: 20,
   'log segments trimmed': 60,
   'head snapshots': 100,
@@ -21,11 +21,7 @@ livesAndCrashes('keeps what was acknowledged and invents nothing', seeds, {
 
 // found by the hundred seeds: a replay cuts at once what the life before had not cut yet when the deletion came
 it.each([[103, 2], [99, 18]])('a deletion meets the cut of series that have ended, seed %i', { timeout: 600_000 }, async (seed, rounds) => {
-  const done = await crashEverywhere(seed, rounds, 2)
+  const done = await crashEverywhere(seed, { rounds, shards: 2 })
   expect(done['cuts of stale series']).toBeGreaterThan(0)
   expect(done.deletions).toBeGreaterThan(0)
 }) // prettier-ignore
-
-it('crashes ten thousand times in all', () => {
-  expect(crashPointsMin.inOrder + crashPointsMin.late).toBeGreaterThanOrEqual(10_000)
-})

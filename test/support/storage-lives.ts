@@ -18,6 +18,11 @@ const staleWorld = { ...crashWorld, staleSeriesCompactionThreshold: 0.2 }
 /** Rounds of a life: enough for a compaction. Late samples bring more of them. */
 const roundsOfLife = { inOrder: 26, late: 18 } as const
 const names = ['a', 'bb', 'ccc']
+const isLong = process.env['LONG'] === '1'
+/** Without LONG=1, a life crashes before every fifth operation. The number is odd, because writes and syncs alternate. */
+const shortStride = 5
+/** Crash points of each test file. */
+export const crashPointsMin = isLong ? 50_000 : 1_000
 
 /** Appends, with windows that pass, snapshots, deletions and maintenance. Ends early where the machine stops. */
 export async function live(world: StorageWorld, storage: Storage, model: StorageModel, rng: Rng, rounds: number): Promise<void> {
@@ -136,14 +141,16 @@ export type Workload = Record<keyof typeof workload | keyof typeof counted | 'de
 export const noWorkload = (): Workload =>
   Object.fromEntries(['crash points', 'deletions', ...Object.keys(workload), ...Object.keys(counted)].map((name) => [name, 0])) as Workload
 
+type LifeOptions = Readonly<{ rounds?: number; shards?: number; stride?: number }>
+
 /**
  * One life, and a crash before each of its operations on the disk: their number, and what was going on. Every fifth storage has two shards, whose log is cut
  * when both have their snapshots; a crash of the others costs half as much.
+ * With a `stride` of 5, only every fifth operation is a crash point.
  */
 export async function crashEverywhere(
   seed: number,
-  rounds: number = seed % 2 === 0 ? roundsOfLife.late : roundsOfLife.inOrder,
-  shards = seed % 5 === 0 ? 2 : 1,
+  { rounds = seed % 2 === 0 ? roundsOfLife.late : roundsOfLife.inOrder, shards = seed % 5 === 0 ? 2 : 1, stride = 1 }: LifeOptions = {},
 ): Promise<Workload> {
   const done = noWorkload()
   const luck = seededRng(seed * 7919)
@@ -154,7 +161,8 @@ export async function crashEverywhere(
   const points: { disk: SimulatedDisk; model: StorageModel; nowMs: number; operation: number }[] = []
   disk.onOperation = (kind, path) => {
     const operation = disk.operations
-    points.push({ disk: disk.copy(luck.fork()), model: model.copy(), nowMs: world.clock.nowMs(), operation })
+    if (operation % stride === seed % stride)
+      points.push({ disk: disk.copy(luck.fork()), model: model.copy(), nowMs: world.clock.nowMs(), operation })
     for (const [name, [wanted, paths]] of Object.entries(workload)) if (kind === wanted && paths.test(path)) done[name as keyof Workload]++
   }
   const storage = (await world.open())!
@@ -185,7 +193,7 @@ export function livesAndCrashes(name: string, seeds: readonly number[], atLeast:
   const total = noWorkload()
   let lives = 0
   it.each(seeds)(`${name}, seed %i`, { timeout: 600_000 }, async (seed) => {
-    const done = await crashEverywhere(seed)
+    const done = await crashEverywhere(seed, { stride: isLong ? 1 : shortStride })
     for (const key of Object.keys(total) as (keyof Workload)[]) total[key] += done[key]
     lives++
   })
@@ -196,6 +204,3 @@ export function livesAndCrashes(name: string, seeds: readonly number[], atLeast:
     expect(missing, JSON.stringify(total)).toEqual([])
   })
 }
-
-/** Crash points of a usual run. */
-export const crashPointsMin = { inOrder: 5_200, late: 5_000 } as const
