@@ -239,14 +239,11 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   return apart > 0 && apart + away > 1
 }
 
-/** Whether a group still waited for the samples of this slot when their nodes returned. One of these may take the group, and does not know of the slot. */
-function isHandedBack({ faults }: HivePlan, slotMs: number): boolean {
-  return faults.some(
-    ({ kind, atMs, forMs }) =>
-      kind === 'more nodes crash than there are copies' &&
-      Math.max(atMs, atMs + forMs - waitingMs - evaluationMs) < slotMs &&
-      slotMs < atMs + forMs,
-  )
+/** Whether a group still waited for the samples of this slot when several nodes crashed or returned. The node that takes the group then may not learn of the slot. */
+function isLeftWaiting({ faults }: HivePlan, slotMs: number): boolean {
+  const isUnreadable = faults.some(({ kind, atMs, forMs }) => laterKinds.includes(kind) && atMs < slotMs && slotMs < atMs + forMs)
+  const movesMs = faults.flatMap(({ kind, atMs, forMs }) => (kind === 'more nodes crash than there are copies' ? [atMs, atMs + forMs] : []))
+  return isUnreadable && movesMs.some((atMs) => slotMs < atMs && atMs < slotMs + waitingMs + evaluationMs)
 }
 
 /** Checks that each rule was evaluated for every slot, except for evaluations that failed with a log message, and slots at which no node was there. */
@@ -264,7 +261,7 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
         if (
           isSomebodyThere(plan, slotMs) &&
           isSomebodyThere(plan, slotMs + waitingMs) &&
-          !isHandedBack(plan, slotMs) &&
+          !isLeftWaiting(plan, slotMs) &&
           !isTornApart(plan, slotMs) &&
           !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < evaluationMs / 2)
         )
