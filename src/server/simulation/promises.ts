@@ -239,14 +239,10 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   return apart > 0 && apart + away > 1
 }
 
-/** Whether a group still waited for the samples of this slot when several nodes crashed or returned. The node that takes the group then may not learn of the slot. */
-function isLeftWaiting({ faults }: HivePlan, slotMs: number): boolean {
-  const isUnreadable = faults.some(({ kind, atMs, forMs }) => laterKinds.includes(kind) && atMs < slotMs && slotMs < atMs + forMs)
-  const movesMs = faults.flatMap(({ kind, atMs, forMs }) => (kind === 'more nodes crash than there are copies' ? [atMs, atMs + forMs] : []))
-  return isUnreadable && movesMs.some((atMs) => slotMs < atMs && atMs < slotMs + waitingMs + evaluationMs)
-}
-
-/** Checks that each rule was evaluated for every slot, except for evaluations that failed with a log message, and slots at which no node was there. */
+/**
+ * Checks that each rule was evaluated for every slot, except for slots at which no node was there, and slots at or near an evaluation that failed with a
+ * log message: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
+ */
 function judgeRules(series: readonly SeriesColumns[], log: readonly string[], plan: HivePlan, { wallMs, endMs }: Span, tell: Told): void {
   for (const name of ruleSeries) {
     const found = series.find((one) => nameOf(one) === name)
@@ -261,9 +257,8 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
         if (
           isSomebodyThere(plan, slotMs) &&
           isSomebodyThere(plan, slotMs + waitingMs) &&
-          !isLeftWaiting(plan, slotMs) &&
           !isTornApart(plan, slotMs) &&
-          !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < evaluationMs / 2)
+          !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < waitingMs + evaluationMs / 2)
         )
           missing.push(slotMs / 1000)
       }
