@@ -134,6 +134,7 @@ const found: Readonly<
   },
   'NATS lost its storage, and both nodes with a shard crashed within a second': {
     seed: 9607668,
+    hasAbsences: true,
     faults: [
       { kind: 'NATS is away', who: 'b', other: 'a', shard: 2, degree: 0.86, atMs: 32_136, forMs: 2_788 },
       { kind: 'NATS loses its storage', who: 'a', other: 'c', shard: 2, degree: 0.35, atMs: 50_812, forMs: 13_665 },
