@@ -28,7 +28,7 @@ export class AppliedNews {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
-  readonly #log: Pick<HiveLog, 'unfailedMs'>
+  readonly #log: Pick<HiveLog, 'sinceFailureMs'>
   /** By shard: when this node was last the first living one. */
   readonly #firstMs: number[] = []
   readonly #unsubscribe: () => void
@@ -37,7 +37,7 @@ export class AppliedNews {
   readonly #unsure: Applied[] = []
   #onApplied: OnApplied = () => {}
 
-  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'unfailedMs'>) {
+  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs'>) {
     this.#log = log
     this.#clock = clock
     this.#bus = bus
@@ -79,7 +79,7 @@ export class AppliedNews {
   #mayBeClaimed(shard: number): boolean {
     const { table, number } = this.#membership
     const isStandIn = table.rows[shard]!.ready[0] !== number
-    return this.#membership.isClaimed(shard) || (isStandIn && this.#log.unfailedMs < silentMs)
+    return this.#membership.isClaimed(shard) || (isStandIn && this.#log.sinceFailureMs < silentMs)
   }
 
   #appliedNow(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {

@@ -97,11 +97,17 @@ export class HiveHolders implements SeriesHolders {
     this.#own = parts.own
     this.#peers = parts.peers
     this.#clock = parts.clock
-    this.#membership.table.rows.forEach((row, shard) => (this.#firsts[shard] = { node: row.ready[0] ?? 0, sinceMs: -Infinity }))
+    this.#membership.table.rows.forEach(({ ready }, shard) => {
+      this.#firsts[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
+      this.#copies[shard] = { ready, droppedMs: -Infinity }
+    })
     // a first node that was briefly away must settle again, even if there was no query in the meantime
-    this.#membership.onChange(() => this.#firsts.forEach((_, shard) => void this.#firstOf(shard)))
-    this.#membership.table.rows.forEach(({ ready }, shard) => (this.#copies[shard] = { ready, droppedMs: -Infinity }))
-    this.#membership.onChange(() => this.#copies.forEach((_, shard) => void this.#copiesOf(shard)))
+    this.#membership.onChange(() => {
+      for (const shard of this.#firsts.keys()) {
+        this.#firstOf(shard)
+        this.#copiesOf(shard)
+      }
+    })
   }
 
   async askAll<Q, A>(operation: Operation<Q, A>, question: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {

@@ -102,7 +102,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** Time since the servers last left a request unanswered. */
-  get unfailedMs(): number {
+  get sinceFailureMs(): number {
     return this.#clock.monotonicMs() - this.#unheardMs
   }
 

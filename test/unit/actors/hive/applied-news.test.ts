@@ -4,7 +4,7 @@ import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { AppliedNews } from '../../../../actors/hive/applied-news.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shard.ts'
 
-const answering = { unfailedMs: Infinity }
+const answering = { sinceFailureMs: Infinity }
 
 it('the first living node of a shard tells its writers', async () => {
   const clock = simulatedClock(1.7e12)
@@ -61,7 +61,7 @@ it.each([
   const bus = { publish: () => toldMs.push(clock.monotonicMs()), subscribe: () => () => {} }
   const membership = { number, table: { rows: [{ ready: [1, 2] }] }, isAlive: (node) => node === number, isClaimed: () => false }
   const log = {
-    get unfailedMs() {
+    get sinceFailureMs() {
       return clock.monotonicMs()
     },
   }
