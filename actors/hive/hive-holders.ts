@@ -6,7 +6,7 @@ import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
-import { decodeTable } from '../../protocols/bus/cluster-table.ts'
+import { decodeTable, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/operations.ts'
@@ -303,7 +303,9 @@ export class HiveHolders implements SeriesHolders {
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
     // even a node that was silent before may write: it may have returned behind a split
-    const isAnyUnreached = members.some((one) => !reached.has(one.number))
+    const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
+    // the table that was just learned may name more nodes
+    const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
     const isOutdated = (shard: number): boolean => {
       const { ready, droppedMs } = this.#copiesOf(shard)
       return isAnyUnreached || ready.every((node) => (completeMs.get(shard)!.get(node) ?? 0) < droppedMs)

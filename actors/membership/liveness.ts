@@ -21,6 +21,8 @@ export type Beat = Readonly<{
   unseen?: readonly string[]
   /** Shards of which this node takes itself for the first one. Older versions do not say. */
   firsts?: readonly number[]
+  /** Revision of this node's table. Older versions do not say. */
+  revision?: number
   wallMs: number
 }>
 /** `sinceMs`: the first of the beats that have come without a gap. */

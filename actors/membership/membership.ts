@@ -38,6 +38,8 @@ export interface Membership {
   readonly work: WorkShare
   /** Whether this node receives no beats over the servers, not even its own. */
   readonly isCutOff: boolean
+  /** Whether an earlier member knows that this node has joined (admission.ts). */
+  readonly isAdmitted: boolean
   /** For how long this node has had contact to the hive without interruption. */
   readonly hearingMs: number
   /** For how long this node has heard all nodes without a gap. Where it has missed beats, others have probably missed its own. */

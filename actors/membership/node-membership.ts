@@ -6,6 +6,7 @@ import { planShards } from '../../cluster/placement/plan-shards.ts'
 import { planPartial, withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { Admission } from './admission.ts'
 import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipParts, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
@@ -21,6 +22,9 @@ const levelEveryMs = 30_000
 /** A node that fails may lose its samples of this time, because they wait to be written together. */
 const unwrittenMs = 3_000
 const changeDeadlineMs = 30_000
+/** How long the start of a new node waits for a beat that admits it, so that its first writes are not refused. */
+const admissionWaitMs = 3_000
+const admissionLookMs = 20
 /** Clocks that are further apart are reported: samples of different nodes would not fit together. */
 const skewMaxMs = 1_000
 
@@ -30,6 +34,7 @@ export class NodeMembership implements Membership {
   readonly #parts: MembershipParts
   readonly #copy: TableCopy
   readonly #liveness: Liveness
+  readonly #admission: Admission
   readonly #handlers = new Set<() => void>()
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
@@ -57,6 +62,7 @@ export class NodeMembership implements Membership {
     this.#parts = parts
     this.#copy = copy
     this.#liveness = new Liveness(parts.clock, number)
+    this.#admission = new Admission(number, this.table)
     this.work = new OwnWork(number, parts.clock)
     this.#lost = new LostTable(number, copy, parts)
     this.#unreached = new UnreachedNodes(parts.clock, parts.logger)
@@ -73,7 +79,12 @@ export class NodeMembership implements Membership {
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, parts: MembershipParts): Promise<NodeMembership> {
     const { number, copy } = await join(options, parts)
-    return new NodeMembership(number, copy, options, parts)
+    const membership = new NodeMembership(number, copy, options, parts)
+    for (let waitedMs = 0; !membership.isAdmitted && waitedMs < admissionWaitMs; waitedMs += admissionLookMs)
+      await parts.clock.sleep(admissionLookMs)
+    if (!membership.isAdmitted)
+      parts.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
+    return membership
   }
 
   get table(): ClusterTable {
@@ -86,6 +97,10 @@ export class NodeMembership implements Membership {
 
   get isCutOff(): boolean {
     return this.#liveness.isCutOff || this.#copy.isMissing
+  }
+
+  get isAdmitted(): boolean {
+    return this.#admission.isAdmitted
   }
 
   /** Whether the servers do not answer about logs. A server that has lost the others does not, but still passes on messages of the nodes connected to it. */
@@ -250,6 +265,7 @@ export class NodeMembership implements Membership {
     if (this.#stopped) return
     this.#tell()
     this.#lookAround()
+    this.#admission.look(this.table, (node) => this.silenceMs(node))
     void this.#lost.look()
     void this.#unreached.look(this)
     void this.#tellAddress()
@@ -264,6 +280,7 @@ export class NodeMembership implements Membership {
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
       firsts: this.#firsts,
+      revision: this.table.revision,
       wallMs: this.#parts.clock.nowMs(),
     }
     this.#parts.bus.publish(beatSubject, { body: beat })
@@ -281,6 +298,7 @@ export class NodeMembership implements Membership {
     // these servers have no table of the hive, so beats received here say nothing about members on other servers
     if (this.#copy.isMissing) return this.#lost.hear(beat.number)
     this.#liveness.hear(beat)
+    this.#admission.hear(beat, this.table)
     this.#unreached.hear(beat.number)
     const skewMs = this.#liveness.skewMs(beat.number)
     const isSkewed = beat.number !== this.number && Math.abs(skewMs) > skewMaxMs
@@ -311,6 +329,7 @@ export class NodeMembership implements Membership {
   #changed(): void {
     const { table } = this
     this.#alive = this.#there()
+    this.#admission.look(table, (node) => this.silenceMs(node))
     this.#tellSilent()
     this.#tellFirsts()
     const shared = this.#shared
@@ -395,7 +414,7 @@ export class NodeMembership implements Membership {
   async #plan(): Promise<void> {
     const { table } = this
     const first = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
-    if (this.#planning || this.isCutOff || first?.number !== this.number) return
+    if (this.#planning || this.isCutOff || !this.isAdmitted || first?.number !== this.number) return
     const nowMs = this.#parts.clock.monotonicMs()
     const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.silenceMs(number) <= lostMs ? 1 : 0)).join('')
     if (this.#settled?.table === table && this.#settled.there === there && nowMs < this.#settled.untilMs) return

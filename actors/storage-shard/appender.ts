@@ -44,6 +44,8 @@ export type AppenderOptions = Readonly<{
   isSettled?: (shard: number) => boolean
   /** Has all open series of a shard announced again before its next record. */
   announceAgain?: (shard: number) => void
+  /** Why writes other than scrapes are refused at present; null if they are taken. */
+  refusal?: () => string | null
   /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
   forgetMs?: number
   /** Start times of samples are stored. Default: they are left out. */
@@ -170,11 +172,12 @@ export class LogAppender implements Appender {
   }
 
   #append(batch: SampleBatch, linger: boolean): Promise<AppendResult> {
-    if (this.#outstandingBytes > this.#options.outstandingBytesMax) {
+    const { outstandingBytesMax, refusal } = this.#options
+    const isFull = this.#outstandingBytes > outstandingBytesMax
+    const why = isFull ? `${this.#outstandingBytes} bytes are waiting for the log` : linger ? null : (refusal?.() ?? null)
+    if (why !== null) {
       this.appendsRefused++
-      return Promise.reject(
-        new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${this.#outstandingBytes} bytes are waiting for the log`),
-      )
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))
     }
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject, linger)

@@ -90,6 +90,16 @@ const found: Readonly<
       { kind: 'node is cut off together with its NATS server', who: 'b', other: 'a', shard: 2, degree: 0.5, atMs: 76_990, forMs: 96_256 },
     ],
   },
+  'nodes joined while the only member was cut off, which answered without their samples': {
+    seed: 9804435,
+    hasAbsences: true,
+    faults: [
+      { kind: 'a node is drained', who: 'c', atMs: 27_400, forMs: 800 },
+      { kind: 'a node is drained', who: 'a', atMs: 28_200, forMs: 36_600 },
+      { kind: 'more nodes crash than there are copies', who: 'a', other: 'c', atMs: 86_200, forMs: 96_500 },
+      { kind: 'node is cut off from everyone', who: 'b', atMs: 165_900, forMs: 45_600 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

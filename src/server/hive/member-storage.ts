@@ -411,6 +411,10 @@ export class MemberStorage implements HivePart {
     response.end(answer.body)
   }
 
+  refusal(): string | null {
+    return this.#parts.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
+  }
+
   announceAgain(shard: number): void {
     this.#log.announceAgain(shard)
   }

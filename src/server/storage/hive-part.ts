@@ -19,6 +19,8 @@ export interface HivePart extends OtherCopies {
   isSettled(shard: number): boolean
   /** Called if a copy does not know which series this node's refs stand for: the node then announces them again before the next record. */
   announceAgain(shard: number): void
+  /** Why writes other than scrapes are refused at present; null if they are taken. */
+  refusal(): string | null
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a copy on this node has applied a record. */

@@ -257,6 +257,7 @@ function newAppender(
       forgetMs: hiveForgetMs,
       isSettled: (shard: number) => hive.isSettled(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
+      refusal: () => hive.refusal(),
     }),
   })
   appender.outOfOrderWindowMs = options.outOfOrderTimeWindowMs
