@@ -94,10 +94,11 @@ const found: Readonly<
     seed: 9804435,
     hasAbsences: true,
     faults: [
-      { kind: 'a node is drained', who: 'c', atMs: 27_400, forMs: 800 },
-      { kind: 'a node is drained', who: 'a', atMs: 28_200, forMs: 36_600 },
-      { kind: 'more nodes crash than there are copies', who: 'a', other: 'c', atMs: 86_200, forMs: 96_500 },
-      { kind: 'node is cut off from everyone', who: 'b', atMs: 165_900, forMs: 45_600 },
+      { kind: 'a node is drained', who: 'c', atMs: 27_416, forMs: 771 },
+      { kind: 'a node is drained', who: 'a', atMs: 28_172, forMs: 36_575 },
+      { kind: 'more nodes crash than there are copies', who: 'a', other: 'c', atMs: 86_249, forMs: 96_534 },
+      { kind: 'node is cut off from everyone', who: 'b', atMs: 93_516, forMs: 1_235 },
+      { kind: 'node is cut off from everyone', who: 'b', atMs: 165_942, forMs: 45_635 },
     ],
   },
   'an alert expired while the node that took it over waited for samples': {
