@@ -10,6 +10,8 @@ type Known = {
   high: number
   /** Whether the servers have given an offset a second time. */
   isLost: boolean
+  /** First offset of the log that the table of the hive names; 0: not known yet. */
+  begin: number
 }
 
 export class SharedEnds {
@@ -17,7 +19,7 @@ export class SharedEnds {
 
   #known(shard: number): Known {
     let known = this.#shards.get(shard)
-    if (known === undefined) this.#shards.set(shard, (known = { first: 1, end: 0, high: 0, isLost: false }))
+    if (known === undefined) this.#shards.set(shard, (known = { first: 1, end: 0, high: 0, isLost: false, begin: 0 }))
     return known
   }
   end(shard: number): number {
@@ -38,6 +40,13 @@ export class SharedEnds {
   expected(shard: number, offset: number): void {
     const known = this.#known(shard)
     known.high = Math.max(known.high, offset)
+  }
+  /** Notes where the current log begins. The offsets of the log before it say nothing about it: that one may have begun later, on other servers. */
+  begins(shard: number, first: number): void {
+    const known = this.#known(shard)
+    if (known.begin > first) known.high = 0
+    known.begin = first
+    this.expected(shard, first - 1)
   }
   delivered(shard: number, offset: number): void {
     const known = this.#known(shard)

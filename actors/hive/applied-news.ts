@@ -35,6 +35,8 @@ export class AppliedNews {
   readonly #waiting = new Map<number, News>()
   /** Records that were applied while this node was cut off. */
   readonly #unsure: Applied[] = []
+  /** By shard: records that wait for the previous first node, in order. A writer takes a report for one of all earlier records, and would miss their refusals. */
+  readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
   #onApplied: OnApplied = () => {}
 
   constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs'>) {
@@ -61,18 +63,35 @@ export class AppliedNews {
 
   /** A copy on this node has applied a record. */
   applied(...record: Applied): void {
-    if (!this.#membership.isCutOff) return this.#whenUnclaimed(record, 0)
+    if (!this.#membership.isCutOff && this.#unsure.length === 0) return this.#whenUnclaimed(record)
     // While this node does not hear the others, it cannot know whether it is the first: after a reconnection, it hears them within a second
     if (this.#unsure.push(record) === 1)
-      this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one, 0)))
+      this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
   }
 
-  #whenUnclaimed(record: Applied, waitedMs: number): void {
-    const membership = this.#membership
+  #whenUnclaimed(record: Applied): void {
     const [shard] = record
-    if (waitedMs < claimedMsMax && tellerOf(membership, shard) === membership.number && this.#mayBeClaimed(shard))
-      this.#clock.after(claimedLookMs, () => this.#whenUnclaimed(record, waitedMs + claimedLookMs))
-    else this.#appliedNow(...record)
+    const held = this.#held.get(shard)
+    if (held === undefined && !this.#mustWait(shard)) return this.#appliedNow(...record)
+    const one = { record, sinceMs: this.#clock.monotonicMs() }
+    if (held !== undefined) return void held.push(one)
+    this.#held.set(shard, [one])
+    this.#releaseLater(shard)
+  }
+
+  #releaseLater(shard: number): void {
+    this.#clock.after(claimedLookMs, () => {
+      const held = this.#held.get(shard)!
+      const untilMs = this.#mustWait(shard) ? this.#clock.monotonicMs() - claimedMsMax : Infinity
+      const due = held.splice(0, held.findLastIndex(({ sinceMs }) => sinceMs <= untilMs) + 1)
+      if (held.length > 0) this.#releaseLater(shard)
+      else this.#held.delete(shard)
+      for (const { record } of due) this.#appliedNow(...record)
+    })
+  }
+
+  #mustWait(shard: number): boolean {
+    return tellerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
   /** A node that was cut off together with its server has heard its own beats all the time. So the first node may have seemed silent, and have lost contact only now. */

@@ -118,7 +118,7 @@ export class LogChanges {
     const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     if (isThere && base !== undefined)
-      await membership.changeLogs!(shard, (newest) => withBase(newest, { first, base: copy.offset, gone, owed }))
+      await membership.changeLogs!(shard, (newest) => withBase(newest, membership.number, { first, base: copy.offset, gone, owed }))
     else {
       const next = { first: nextLog(Math.max(copy.offset, first), random.next()), base: copy.offset, gone, owed }
       await membership.changeLogs!(shard, (newest) => withNewLog(newest, membership.number, first, next))

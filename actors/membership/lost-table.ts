@@ -3,7 +3,7 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import type { TableCopy } from './table-copy.ts'
+import { revisionsAhead, type TableCopy } from './table-copy.ts'
 
 /**
  * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `silent`: the members that
@@ -16,8 +16,6 @@ const lookEvery = 3
 /** How long to wait for members that do not answer. */
 const silentMsMax = 15_000
 const heardMsMax = 5_000
-/** How far a restored table's revision is ahead, so that members that still change the old table never reach it. */
-const revisionsAhead = 1_000_000
 
 export class LostTable {
   /** Null until this node can ask. */
@@ -86,6 +84,8 @@ export class LostTable {
     const isElsewhere = hearing > 0 || groups.some((group) => !group.includes(this.#own) && isBefore(group, here))
     if (isElsewhere) this.#elsewhereMs = nowMs
     if (isElsewhere || !here.includes(this.#own) || (silent.length > 0 && nowMs - this.#elsewhereMs < silentMsMax)) return
+    // another node may have restored it meanwhile
+    if (!copy.isMissing) return
     const table = copy.table!
     if (await copy.found({ ...table, revision: table.revision + revisionsAhead }))
       this.#logger.warn({ hive: table.hive }, 'The servers have lost the table of the hive: they get the one this node has kept')

@@ -16,6 +16,8 @@ export type TableCopyParts = Readonly<{ table: Table; disk: Disk; clock: Clock; 
 
 const fileShape = object({ check: count, table: text })
 const retryMs = 500
+/** How far a restored table's revision is ahead, so that members that still change the old table never reach it. */
+export const revisionsAhead = 1_000_000
 
 export class TableCopy {
   readonly #parts: TableCopyParts
@@ -23,13 +25,11 @@ export class TableCopy {
   #table: ClusterTable | null
   /** The servers' version number of the newest value read from them; 0: they had none. */
   #version = 0
+  /** The table in that value; undefined if it cannot be read, or the servers have not answered since this start. */
+  #served: ClusterTable | null | undefined
   #unwatch: (() => void) | null = null
-  /** Whether the servers have no table, although this node knows one. */
-  isMissing = false
   /** Only a member keeps the table: a directory that was refused by one hive may join another. */
   #isKept: boolean
-  /** Whether the servers have answered since this start which table they have. */
-  #isHeard = false
 
   /** @param isMember whether this node has been in the hive before. */
   constructor(parts: TableCopyParts, isMember: boolean) {
@@ -49,6 +49,16 @@ export class TableCopy {
     return this.#table
   }
 
+  /**
+   * Whether the servers have no table, although this node knows one. A table that has been restored elsewhere since counts as none: if a node that was left
+   * behind with it wrote the restored one there, two tables would be changed side by side.
+   */
+  get isMissing(): boolean {
+    const [own, served] = [this.#table, this.#served]
+    if (own === null || served === undefined) return false
+    return served === null || (served.hive === own.hive && own.revision - served.revision > revisionsAhead / 2)
+  }
+
   onChange(handler: (table: ClusterTable) => void): () => void {
     this.#handlers.add(handler)
     return () => void this.#handlers.delete(handler)
@@ -63,24 +73,23 @@ export class TableCopy {
     this.#unwatch = null
   }
 
-  /** The servers' current table; null if they have none. Throws UNAVAILABLE, and DECODE if a newer program wrote it. */
+  /** The servers' current table; null if they have none, or one that was replaced. Throws UNAVAILABLE, and DECODE if a newer program wrote it. */
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#parts.table.read()
     this.#version = value?.version ?? 0
-    this.#isHeard = true
-    this.isMissing = value === null && this.#table !== null
-    if (value === null) return null
-    const table = decodeTable(value.value)
-    this.#adopt(table)
-    return table
+    // a table that cannot be read is not missing
+    this.#served = undefined
+    this.#served = value === null ? null : decodeTable(value.value)
+    if (this.#served !== null) this.#adopt(this.#served)
+    return this.isMissing ? null : this.#served
   }
 
   /** Writes the first table, or the stored one if the servers have lost theirs. Returns false if another node was faster. Throws UNAVAILABLE if the outcome is unknown. */
   async found(table: ClusterTable): Promise<boolean> {
-    const version = await this.#parts.table.write(encodeTable(table), 0)
+    const version = await this.#parts.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
     this.#version = version
-    this.isMissing = false
+    this.#served = table
     this.#adopt(table)
     return true
   }
@@ -99,7 +108,7 @@ export class TableCopy {
     const endMs = clock.monotonicMs() + deadlineMs
     for (;;) {
       try {
-        if (!this.#isHeard) await this.refresh()
+        if (this.#served === undefined) await this.refresh()
         // only lost-table.ts gives the servers a table again, after it has made sure that the hive is not on others
         if (this.isMissing) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: the servers have lost it')
         const known = this.#table ?? (await this.refresh())
@@ -110,6 +119,7 @@ export class TableCopy {
         const version = await table.write(encodeTable(next), this.#version)
         if (version !== null) {
           this.#version = version
+          this.#served = next
           this.#adopt(next)
           return
         }
@@ -125,9 +135,10 @@ export class TableCopy {
 
   #hear({ version, value }: TableValue): void {
     this.#version = version
-    this.isMissing = false
+    this.#served = undefined
     try {
-      this.#adopt(decodeTable(value))
+      this.#served = decodeTable(value)
+      this.#adopt(this.#served)
     } catch (thrown) {
       this.#parts.logger.error(
         { version, err: messageOf(thrown) },

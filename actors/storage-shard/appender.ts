@@ -46,6 +46,8 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal?: () => string | null
+  /** Age up to which no shard refuses a sample as too old. If the report on an older one does not come, its append fails. Default: any age. */
+  safeAgeMs?: number
   /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
   forgetMs?: number
   /** Start times of samples are stored. Default: they are left out. */
@@ -193,6 +195,7 @@ export class LogAppender implements Appender {
     const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
     if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0) this.#splitPlain(batch, pending)
     else this.#splitRuns(batch, startTimes, pending)
+    if (batch.times === null && batch.length > 0) pending.oldestMs = Math.min(pending.oldestMs, batch.timeMs)
     pending.appended += batch.length
     this.exemplarsAppended += batch.exemplars?.length ?? 0
     for (const { handle, ...exemplar } of batch.exemplars ?? []) {
@@ -219,6 +222,7 @@ export class LogAppender implements Appender {
       else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
       const outbox = outboxes[handle & mask]!
       if (outbox.owner !== pending) this.#part(outbox, pending)
+      if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
       const { builder } = outbox
       const before = builder.length
       builder.addRun(handle >>> bits, batch, i, end)
@@ -251,6 +255,7 @@ export class LogAppender implements Appender {
     outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: started, histogram })
     outbox.histograms++
     pending.appended++
+    pending.oldestMs = Math.min(pending.oldestMs, timeMs)
     if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
   }
 
@@ -403,8 +408,22 @@ export class LogAppender implements Appender {
   /** Resolves a record's appends although the record is not applied yet. */
   #letGo(waiter: RecordWaiter): void {
     const { parts } = waiter
+    this.#doubt(waiter)
     waiter.parts = []
     leave(parts)
+  }
+
+  /** Fails the appends of a record without a report, if the shard may have refused their samples as too old. Their clients send them again. */
+  #doubt({ parts, sinceMs }: RecordWaiter): void {
+    const { clock, safeAgeMs = Infinity } = this.#options
+    const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
+    for (const { owner } of parts) {
+      if (durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
+      owner.failure ??= new PromhiveError(
+        'UNAVAILABLE',
+        'cannot append: samples may be too old, and no node has said whether they are stored',
+      )
+    }
   }
 
   /** Must be called for every record that a shard has applied; `refusals` are for readRefusals, null if there are none. */
@@ -416,6 +435,7 @@ export class LogAppender implements Appender {
     for (const [earlier, one] of outbox.waiting) {
       if (earlier >= offset) break
       outbox.waiting.delete(earlier)
+      this.#doubt(one)
       this.#finish(one, null)
     }
     const waiter = outbox.waiting.get(offset)

@@ -17,6 +17,8 @@ export class PendingAppend {
   exemplarsOutOfOrder = 0
   pending = false
   lateMs = 0
+  /** Time of the oldest sample. */
+  oldestMs = Infinity
   firstError = ''
   failure: unknown = null
   readonly resolve: (result: AppendResult) => void

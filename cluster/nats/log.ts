@@ -120,7 +120,7 @@ class NatsLog implements SharedLog {
 
   expect(shard: number, first: number): void {
     this.#expected.add(shard)
-    this.#ends.expected(shard, first - 1)
+    this.#ends.begins(shard, first)
   }
 
   async restart(shard: number, first: number): Promise<void> {

@@ -10,10 +10,11 @@ export function withNewLog(row: TableRow, node: number, lost: number, next: Late
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
 }
 
-/** The copy that the newest log began with is lost: the log now begins with another copy, which has fewer records. */
-export function withBase(row: TableRow, { first, base, gone, owed }: LaterLog): TableRow | null {
+/** The copy that the newest log began with is lost or away: the log now begins with the copy of `node`, which has fewer records. */
+export function withBase(row: TableRow, node: number, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
-  const { gone: before, owed: owedBefore } = row.logs!.at(-1)!
+  const { gone: before, owed: owedBefore, base: baseBefore, stray } = row.logs!.at(-1)!
+  const away = [...new Set([...(stray?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
   return {
     ...row,
     logs: row.logs!.with(-1, {
@@ -21,8 +22,15 @@ export function withBase(row: TableRow, { first, base, gone, owed }: LaterLog): 
       base,
       gone: before === undefined || gone === undefined ? (gone ?? before) : sumOf([before, gone]),
       owed: owed === undefined ? owedBefore : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
+      stray: away.length === 0 ? undefined : { nodes: away, base: Math.max(baseBefore, stray?.base ?? 0) },
     }),
   }
+}
+
+/** The records of the log `log` that a node's copy has and the other copies lack: those after `from`, up to `to`. Null if its copy began like theirs. */
+export function strayOf({ logs = [] }: TableRow, node: number): Readonly<{ log: number; from: number; to: number }> | null {
+  const at = logs.findIndex(({ stray }) => stray?.nodes.includes(node) === true)
+  return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
 }
 
 /** Number of records up to an offset, over all logs. Records of a log after the offset at which the next one took over do not count. */
@@ -78,15 +86,16 @@ export function withReturned(
 /** Notes that a node has no further samples that are missing in the logs of a shard. Null if none were expected from it. */
 export function withBrought(row: TableRow, node: number): TableRow | null {
   if (!owes(row, node)) return null
-  const logs = row.logs!.map(({ owed, ...log }) => {
-    const nodes = owed?.nodes.filter((one) => one !== node) ?? []
-    return nodes.length > 0 ? { ...log, owed: { ...owed!, nodes } } : log
-  })
+  const without = <T extends Readonly<{ nodes: readonly number[] }>>(list: T | undefined): T | undefined => {
+    const nodes = list?.nodes.filter((one) => one !== node) ?? []
+    return nodes.length > 0 ? { ...list!, nodes } : undefined
+  }
+  const logs = row.logs!.map((log) => ({ ...log, owed: without(log.owed), stray: without(log.stray) }))
   return { ...row, logs }
 }
 
 export function owes({ logs = [] }: TableRow, node: number): boolean {
-  return logs.some(({ owed }) => owed?.nodes.includes(node) === true)
+  return logs.some(({ owed, stray }) => owed?.nodes.includes(node) === true || stray?.nodes.includes(node) === true)
 }
 
 /** Samples of a shard from before this time may still be on their way from a copy of a lost log; -Infinity: none are. Nobody waits for silent nodes that have left. */

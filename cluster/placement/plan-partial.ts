@@ -32,7 +32,9 @@ export function planPartial(
     if (kept.length > 0 && !ready.some((node) => members.has(node) || isThere(node)))
       return { ...withPartial(row, []), ready: kept, learning: [] }
     if (kept.length > 0 || hosts.length === 0) return kept.length === partial.length ? row : withPartial(row, kept)
-    const emptiest = hosts.reduce((least, node) => (held.get(node)! < held.get(least)! ? node : least))
+    // a learner may keep its copy of a lost log, and then has no place for a partial one
+    const free = hosts.filter((node) => !row.learning.includes(node))
+    const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) => (held.get(node)! < held.get(least)! ? node : least))
     held.set(emptiest, held.get(emptiest)! + 1)
     return withPartial(row, [emptiest])
   })

@@ -39,8 +39,8 @@ export interface SimulatedNats {
   loseEnd(shard: number | null, records: number): void
   /** All servers lose their data, and continue empty. */
   loseAll(): void
-  /** From its next connection on, a node uses other servers, which are empty at first. */
-  move(node: string): void
+  /** From its next connection on, a node uses other servers, which are empty at first; or the first ones again. */
+  move(node: string, isBack?: boolean): void
   hasMoved(node: string): boolean
   /** Limits the size of a shard's stream from now on. Default: no limit. */
   limit(shard: number, bytesMax: number): void
@@ -193,7 +193,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     loseAll() {
       for (const { all } of stores) for (const one of all) one.erase()
     },
-    move: (node) => void moved.add(node),
+    move: (node, isBack = false) => void (isBack ? moved.delete(node) : moved.add(node)),
     hasMoved: (node) => moved.has(node),
     limit(shard, bytesMax) {
       for (const { stream } of stores) stream(shard).bytesMax = bytesMax

@@ -125,7 +125,7 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
     isThere: (shard) => ask(shard, 'ask for the log', ({ isMissing }) => !isMissing),
     expect(shard, first) {
       expected.add(shard)
-      ends.expected(shard, first - 1)
+      ends.begins(shard, first)
     },
     async restart(shard, first) {
       await ask(shard, 'restart the log', (one) => (one.isMissing || one.last + 1 < first) && one.begin(first))

@@ -32,8 +32,16 @@ export type ClusterNode = Readonly<{
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
 /** Nodes that may have samples from before `toMs` which the copy that a log began with lacks. A node is listed until it has written them to the log. */
 export type OwedSamples = Readonly<{ nodes: readonly number[]; toMs: number }>
+/** Nodes whose copies began a log after the record `base`, and were away when it was continued from a copy with fewer records. */
+export type StrayCopies = Readonly<{ nodes: readonly number[]; base: number }>
 /** A log that has replaced a lost one: it begins at offset `first`, and continues a copy whose last record had the offset `base` in the log before. */
-export type LaterLog = Readonly<{ first: number; base: number; gone?: GoneRecords | undefined; owed?: OwedSamples | undefined }>
+export type LaterLog = Readonly<{
+  first: number
+  base: number
+  gone?: GoneRecords | undefined
+  owed?: OwedSamples | undefined
+  stray?: StrayCopies | undefined
+}>
 export type TableRow = Readonly<{
   ready: readonly number[]
   learning: readonly number[]
@@ -77,6 +85,7 @@ const laterLogs = list(
     base: count,
     gone: withDefault<GoneRecords | undefined>(gone, undefined),
     owed: withDefault<OwedSamples | undefined>(owed, undefined),
+    stray: withDefault<StrayCopies | undefined>(object({ nodes: list(count), base: count }), undefined),
   }),
 )
 const row = object({

@@ -45,3 +45,38 @@ it.each([0, 40_000])('answers say what they lack when the last node comes back a
   expect(seen.partial).toBeGreaterThan(0)
   world.end()
 })
+
+it('moves back to the old servers, which still have a table of the hive', { timeout: 120_000 }, async () => {
+  const rng = seededRng(5)
+  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 240_000 })
+  const { clock, nats } = world
+  calm(world)
+  const workload = new Workload(world, rng.fork(), [])
+  const names = ['a', 'b', 'c']
+  for (const name of names) {
+    world.startNode(name)
+    await clock.advance(2_000)
+  }
+  await clock.advance(8_000)
+  for (const isBack of [false, true]) {
+    for (const name of names) {
+      await world.run(world.restartNode(name, () => nats.move(name, isBack)))
+      await clock.advance(15_000)
+    }
+    await clock.advance(15_000)
+  }
+  const acknowledged = [...workload.written.values()].flat().filter(({ readableMs }) => readableMs < Infinity)
+  expect(acknowledged.at(-1).ackedMs).toBeGreaterThan(clock.monotonicMs() - 5_000)
+  for (const { storage } of world.nodes) {
+    const gaps = new Gaps({ startMs: 0, endMs: clock.nowMs() })
+    const question = { matchers: written, startMs: 0, endMs: gaps.endMs, samplesMax: 1e6 }
+    const found = await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))
+    const times = new Set(found.flat().flatMap((series) => [...series.times]))
+    expect([
+      gaps.warnings(),
+      [...workload.written.values()].flat().filter((one) => one.ackedMs < clock.monotonicMs() - 2_000 && !times.has(one.timeMs)),
+    ]).toEqual([[], []])
+  }
+  expect(workload.broken).toEqual([])
+  world.end()
+})

@@ -101,6 +101,24 @@ const found: Readonly<
       { kind: 'node is cut off from everyone', who: 'b', atMs: 165_942, forMs: 45_635 },
     ],
   },
+  'a node that was left on the old servers wrote the restored table there, and writers never reached the log again': {
+    seed: 9901687,
+    faults: [
+      { kind: 'nodes move to other NATS servers', who: 'a', other: 'c', shard: 2, degree: 0.3735498492174233, atMs: 16_955, forMs: 16_866 },
+      { kind: 'node stands still', who: 'c', other: 'a', shard: 2, degree: 0.9278922821253374, atMs: 19_695, forMs: 26_890 },
+      { kind: 'NATS loses questions and answers', who: 'c', other: 'a', shard: 0, degree: 0.5887274435024047, atMs: 34_539, forMs: 18_919 },
+      { kind: 'a node is drained', who: 'a', other: 'c', shard: 3, degree: 0.2546144218845283, atMs: 37_308, forMs: 24_911 },
+    ],
+  },
+  'the partial copy was planned for a node that had no place for it, and an alert expired': {
+    seed: 9906850,
+    hasAbsences: true,
+    faults: [
+      { kind: 'nodes move to other NATS servers', who: 'b', other: 'a', shard: 2, degree: 0.208, atMs: 29_729, forMs: 34_954 },
+      { kind: 'node is cut off from everyone', who: 'c', other: 'b', shard: 0, degree: 0.2189, atMs: 58_070, forMs: 123_320 },
+      { kind: 'more nodes crash than there are copies', who: 'c', other: 'a', shard: 2, degree: 0.7733, atMs: 146_103, forMs: 37_036 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

@@ -194,7 +194,7 @@ export function printStatus(status: ClusterStatus): string[] {
       ? [`These nodes have different configurations, so each group scrapes and evaluates separately: ${groups.join(' | ')}`]
       : []),
     ...(lost > 0
-      ? [`${lost} of the shards have no whole copy on a node that is alive: queries fail until one of these nodes is back`]
+      ? [`${lost} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`]
       : []),
     // Older nodes do not report this number
     ...((status.recordsKept ?? 0) > 0

@@ -31,7 +31,7 @@ import { honest, type Mistake } from './mistakes.ts'
 import { smallWorld } from './small-storage.ts'
 
 /** A running node. */
-export type HiveNode = Readonly<{ name: string; membership: NodeMembership; storage: Storage; roles: Roles }>
+export type HiveNode = Readonly<{ name: string; membership: NodeMembership; member: MemberStorage; storage: Storage; roles: Roles }>
 /** A machine on which a program should run. When the program ends, it is started again. */
 type Place<T> = {
   readonly name: string
@@ -309,7 +309,7 @@ export class HiveWorld {
     }
     clock.after(maintainEveryMs, maintain)
     this.say(`${name} serves`)
-    return { name, membership, storage, roles }
+    return { name, membership, member, storage, roles }
   }
 
   async #openAlertmanager(place: Place<OpenAlertmanager>): Promise<OpenAlertmanager> {

@@ -64,6 +64,7 @@ export async function judge(world: HiveWorld, workload: Workload, plan: HivePlan
   const { nodes } = world
   if (nodes.length === 0) return problems
   judgeTable(nodes, tell)
+  for (const { name, member } of nodes) if (member.recordsKept > 0) tell(`${member.recordsKept} records still wait on the disk of ${name}`)
   const endMs = world.clock.nowMs() - settledMs
   const answers: string[] = []
   let series: readonly SeriesColumns[] = []
@@ -122,7 +123,7 @@ function judgeClients(series: readonly SeriesColumns[], workload: Workload, endM
     const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
     const stored = new Map(Array.from(found?.times ?? [], (timeMs, i) => [timeMs, found!.values[i]!]))
     const samples = workload.written.get(client)!.filter(({ timeMs }) => timeMs <= endMs)
-    const lost = samples.filter(({ timeMs, isOwed }) => isOwed && !stored.has(timeMs))
+    const lost = samples.filter(({ timeMs, ackedMs }) => ackedMs < Infinity && !stored.has(timeMs))
     if (lost.length > 0)
       tell(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
     for (const { timeMs, value } of samples) {
@@ -240,17 +241,21 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
 }
 
 /**
- * Checks that each rule was evaluated for every slot, except for slots at which no node was there, and slots at or near an evaluation that failed with a
- * log message: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
+ * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed, and slots near a logged failure of
+ * the same rule: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
  */
 function judgeRules(series: readonly SeriesColumns[], log: readonly string[], plan: HivePlan, { wallMs, endMs }: Span, tell: Told): void {
+  const failures = log.flatMap((line) => {
+    const [, rule, seconds] = /Evaluating rule failed \{"name":"(.*?)","time":([\d.]+)/.exec(line) ?? []
+    return rule === undefined ? [] : [{ rule, timeMs: Number(seconds) * 1000 }]
+  })
   for (const name of ruleSeries) {
     const found = series.find((one) => nameOf(one) === name)
     const times = [...(found?.times ?? [])].filter((timeMs) => timeMs > wallMs + startMs)
     const last = times.at(-1) ?? 0
     if (last < endMs - evaluationMs) tell(`rule ${name} was evaluated last at ${(last - wallMs) / 1000}`, last - wallMs)
-    const failed = `Evaluating rule failed {"name":"${name}","time":`
-    const failedMs = log.filter((line) => line.includes(failed)).map((line) => Number.parseFloat(line.split(failed)[1]!) * 1000)
+    const isFailedNear = (slotMs: number): boolean =>
+      failures.some(({ rule, timeMs }) => Math.abs(timeMs - wallMs - slotMs) < (rule === name ? waitingMs : 0) + evaluationMs / 2)
     const missing: number[] = []
     for (let i = 1; i < times.length; i++)
       for (let slotMs = times[i - 1]! + evaluationMs - wallMs; slotMs < times[i]! - wallMs; slotMs += evaluationMs) {
@@ -258,7 +263,7 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
           isSomebodyThere(plan, slotMs) &&
           isSomebodyThere(plan, slotMs + waitingMs) &&
           !isTornApart(plan, slotMs) &&
-          !failedMs.some((timeMs) => Math.abs(timeMs - wallMs - slotMs) < waitingMs + evaluationMs / 2)
+          !isFailedNear(slotMs)
         )
           missing.push(slotMs / 1000)
       }

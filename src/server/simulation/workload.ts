@@ -19,8 +19,6 @@ export type Written = {
   ackedMs: number
   /** Since when queries must see it: a copy has applied it. */
   readableMs: number
-  /** Whether a request was acknowledged that began before the sample was too old. While the first node of a shard changes, a writer may not hear of a refusal. */
-  isOwed: boolean
   isTooOld: boolean
 }
 
@@ -132,7 +130,6 @@ export class Workload {
         value: samples.length,
         ackedMs: Infinity,
         readableMs: Infinity,
-        isOwed: false,
         isTooOld: false,
       }
       samples.push(sample)
@@ -157,7 +154,6 @@ export class Workload {
       times: null,
       timeMs: sample.timeMs,
     }
-    const sentMs = clock.nowMs()
     const answer = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
@@ -166,10 +162,7 @@ export class Workload {
         // A node that stood still may find out much later that another node has accepted the sample
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#tell(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
-        // A node that stood still begins with a request only when it continues, long after the client has given up
-        const isInTime = Math.max(sentMs, clock.nowMs() - writeTimeoutMs) - sample.timeMs <= this.#world.oldestMs
-        sample.isOwed ||= isInTime
-        if (isInTime && !pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
+        if (!pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },

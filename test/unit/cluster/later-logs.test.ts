@@ -1,6 +1,15 @@
 // What is gone for good where a log begins behind the best copy that is left.
 import { expect, it } from 'vitest'
-import { goneBehind, goneOf, owedUntilMs, withBase, withBrought, withNewLog, withReturned } from '../../../cluster/placement/later-logs.ts'
+import {
+  goneBehind,
+  goneOf,
+  owedUntilMs,
+  strayOf,
+  withBase,
+  withBrought,
+  withNewLog,
+  withReturned,
+} from '../../../cluster/placement/later-logs.ts'
 
 const first = { ready: [1, 2], learning: [] }
 const later = { ...first, logs: [{ first: 1_000, base: 40 }] }
@@ -40,8 +49,8 @@ it('keeps it in the table until a node comes back that has it', () => {
   expect(after(54, false)).toEqual({ records: 6, fromMs: 6_000, toMs: 9_000 })
   expect(after(60, false)).toBe(undefined)
   expect(after(60, true)).toEqual({ records: 0, fromMs: 6_000, toMs: 9_000 })
-  const less = withBase(row, { first: 1_000, base: 45, gone: { records: 5, fromMs: 4_000, toMs: 9_500 } })
-  expect(less.logs).toEqual([{ first: 1_000, base: 45, gone: { records: 15, fromMs: 4_000, toMs: 9_500 } }])
+  const less = withBase(row, 1, { first: 1_000, base: 45, gone: { records: 5, fromMs: 4_000, toMs: 9_500 } })
+  expect(less.logs).toMatchObject([{ first: 1_000, base: 45, gone: { records: 15, fromMs: 4_000, toMs: 9_500 } }])
 })
 
 it('waits for what nodes have yet to give to a new log, until they have or have left', () => {
@@ -54,8 +63,14 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
   }
   expect(untilMs(row, [2, 3], [3])).toBe(9_000)
   expect([untilMs(first), untilMs(row), untilMs(row, [2]), untilMs(row, [2, 3])]).toEqual([-Infinity, 9_000, 9_000, -Infinity])
-  const less = withBase(row, { first: 1_000, base: 45, ...owed([3], 9_500) })
+  const less = withBase(row, 1, { first: 1_000, base: 45, ...owed([3], 9_500) })
   expect(less.logs[0].owed).toEqual({ nodes: [2, 3], toMs: 9_500 })
   const one = withBrought(less, 2)
   expect([one.logs[0].owed.nodes, untilMs(withBrought(one, 3)), withBrought(one, 2)]).toEqual([[3], -Infinity, null])
+})
+
+it('remembers copies that began a log with more records than the copy from which it is continued', () => {
+  const row = withBase(withNewLog(first, 2, 1, { first: 1_000, base: 50 }), 1, { first: 1_000, base: 45 })
+  expect([strayOf(row, 1), strayOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
+  expect(strayOf(withBrought(row, 2), 2)).toBe(null)
 })

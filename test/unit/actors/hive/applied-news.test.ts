@@ -70,3 +70,17 @@ it.each([
   await clock.advance(10_000)
   expect(toldMs).toEqual([waitMs])
 })
+
+it('reports records in order, also those that have waited', async () => {
+  const clock = simulatedClock(1.7e12)
+  const bus = { publish: () => {}, subscribe: () => () => {} }
+  const membership = { number: 1, table: { rows: [{ ready: [1, 2] }] }, isAlive: () => true, isClaimed: () => clock.monotonicMs() < 5 }
+  const news = new AppliedNews(bus, membership, clock, answering)
+  const told = []
+  news.tell((_, offset) => told.push(offset))
+  news.applied(0, 1, null, publisherEpochs + 1)
+  await clock.advance(10)
+  news.applied(0, 2, null, publisherEpochs + 1)
+  await clock.advance(100)
+  expect(told).toEqual([1, 2])
+})
