@@ -59,6 +59,7 @@ const copiesAtOnceMax = 2
 const retryMs = 2_000
 /** A copy that takes longer to answer is still catching up. */
 const wholeWaitMs = 5_000
+const catchUpLookMs = 50
 
 export class ShardCopies {
   readonly #parts: ShardCopiesParts
@@ -245,7 +246,7 @@ export class ShardCopies {
       await workers.hold(shard)
       await made.release()
       until = made.until
-    }
+    } else await this.#catchUp(shard)
     // the copy may now belong to an old log, and must be replaced
     if (!this.isInUse(shard) || copy.isOutdated) return
     // the servers may have lost records that the other node has only in memory: a copy without them must never replace that node's
@@ -255,6 +256,17 @@ export class ShardCopies {
     }
     await membership.promote(shard)
     logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a copy of a shard')
+  }
+
+  /** Waits until a copy that this node had already has the whole log, or turns out to be too old for it. Other copies may be dropped once this one counts. */
+  async #catchUp(shard: number): Promise<void> {
+    const { workers, hiveLog, clock } = this.#parts
+    const { end } = await hiveLog.refresh(shard)
+    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += catchUpLookMs) {
+      if (this.#held(shard) !== 'current') return
+      if (waitedMs > wholeWaitMs) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is still catching up`, { shard })
+      await clock.sleep(catchUpLookMs)
+    }
   }
 
   /** Replaces the copy of a shard, because its log has continued without it or was replaced. */

@@ -22,6 +22,8 @@ const levelEveryMs = 30_000
 /** A node that fails may lose its samples of this time, because they wait to be written together. */
 const unwrittenMs = 3_000
 const changeDeadlineMs = 30_000
+/** How long the planner listens for beats after an outage of the servers. */
+const listenMs = 2 * beatEveryMs
 /** How long the start of a new node waits for a beat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
 const admissionLookMs = 20
@@ -411,10 +413,15 @@ export class NodeMembership implements Membership {
     this.#telling = false
   }
 
+  /** A node that was cut off together with its server has heard its own beats, and takes all others for lost until their beats arrive. */
+  get #mayPlan(): boolean {
+    return !this.isCutOff && this.isAdmitted && this.#copy.answeringMs >= listenMs
+  }
+
   async #plan(): Promise<void> {
     const { table } = this
     const first = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
-    if (this.#planning || this.isCutOff || !this.isAdmitted || first?.number !== this.number) return
+    if (this.#planning || !this.#mayPlan || first?.number !== this.number) return
     const nowMs = this.#parts.clock.monotonicMs()
     const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.silenceMs(number) <= lostMs ? 1 : 0)).join('')
     if (this.#settled?.table === table && this.#settled.there === there && nowMs < this.#settled.untilMs) return
@@ -424,7 +431,7 @@ export class NodeMembership implements Membership {
     }
     this.#planning = true
     try {
-      await this.#copy.change((newest) => this.#next(newest), beatEveryMs)
+      await this.#copy.change((newest) => (this.#mayPlan ? this.#next(newest) : null), beatEveryMs)
     } catch (thrown) {
       const isAway = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
       if (!isAway) this.#parts.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')

@@ -16,6 +16,8 @@ export type TableCopyParts = Readonly<{ table: Table; disk: Disk; clock: Clock; 
 
 const fileShape = object({ check: count, table: text })
 const retryMs = 500
+/** Members read the table every few seconds (lost-table.ts): a longer time without an answer is an outage. */
+const outageMs = 10_000
 /** How far a restored table's revision is ahead, so that members that still change the old table never reach it. */
 export const revisionsAhead = 1_000_000
 
@@ -30,11 +32,15 @@ export class TableCopy {
   #unwatch: (() => void) | null = null
   /** Only a member keeps the table: a directory that was refused by one hive may join another. */
   #isKept: boolean
+  /** When the servers last answered a read, and when they first did so after their last outage. */
+  #answeredMs: number
+  #backMs = -Infinity
 
   /** @param isMember whether this node has been in the hive before. */
   constructor(parts: TableCopyParts, isMember: boolean) {
     this.#parts = parts
     this.#isKept = isMember
+    this.#answeredMs = parts.clock.monotonicMs()
     this.#table = isMember ? readFile(parts) : null
   }
 
@@ -59,6 +65,12 @@ export class TableCopy {
     return served === null || (served.hive === own.hive && own.revision - served.revision > revisionsAhead / 2)
   }
 
+  /** For how long the servers have answered since their last outage; 0 during one. */
+  get answeringMs(): number {
+    const nowMs = this.#parts.clock.monotonicMs()
+    return nowMs - this.#answeredMs > outageMs ? 0 : nowMs - this.#backMs
+  }
+
   onChange(handler: (table: ClusterTable) => void): () => void {
     this.#handlers.add(handler)
     return () => void this.#handlers.delete(handler)
@@ -76,6 +88,9 @@ export class TableCopy {
   /** The servers' current table; null if they have none, or one that was replaced. Throws UNAVAILABLE, and DECODE if a newer program wrote it. */
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#parts.table.read()
+    const nowMs = this.#parts.clock.monotonicMs()
+    if (nowMs - this.#answeredMs > outageMs) this.#backMs = nowMs
+    this.#answeredMs = nowMs
     this.#version = value?.version ?? 0
     // a table that cannot be read is not missing
     this.#served = undefined

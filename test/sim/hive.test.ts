@@ -119,6 +119,31 @@ const found: Readonly<
       { kind: 'more nodes crash than there are copies', who: 'c', other: 'a', shard: 2, degree: 0.7733, atMs: 146_103, forMs: 37_036 },
     ],
   },
+  'a node came back with its server, took the others for lost, and made its old copy the only one': {
+    seed: 10001317,
+    hasAbsences: true,
+    faults: [
+      { kind: 'a node joins', who: 'c', other: 'b', shard: 2, degree: 0.5128938112812934, atMs: 43_504, forMs: 4_122 },
+      {
+        kind: 'node is cut off together with its NATS server',
+        who: 'a',
+        other: 'c',
+        shard: 0,
+        degree: 0.7827136715986193,
+        atMs: 50_083,
+        forMs: 113_761,
+      },
+      {
+        kind: 'more nodes crash than there are copies',
+        who: 'b',
+        other: 'c',
+        shard: 0,
+        degree: 0.9310714398618902,
+        atMs: 141_104,
+        forMs: 14_196,
+      },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,
