@@ -413,12 +413,12 @@ export class LogAppender implements Appender {
     leave(parts)
   }
 
-  /** Fails the appends of a record without a report, if the shard may have refused their samples as too old. Their clients send them again. */
+  /** Fails the appends of a record without a report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
   #doubt({ parts, sinceMs }: RecordWaiter): void {
     const { clock, safeAgeMs = Infinity } = this.#options
     const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
     for (const { owner } of parts) {
-      if (durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
+      if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
       owner.failure ??= new PromhiveError(
         'UNAVAILABLE',
         'cannot append: samples may be too old, and no node has said whether they are stored',

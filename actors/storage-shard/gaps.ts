@@ -17,7 +17,7 @@ export class Gaps {
   readonly #unread = new Set<number>()
   /** By shard: samples before this time may be missing. */
   readonly #until = new Map<number, number>()
-  /** By shard: samples from this time on may be missing. */
+  /** By shard: samples that were written from this time on may be missing. */
   readonly #from = new Map<number, number>()
   readonly #logLost = new Set<number>()
   readonly #forgotten = new Set<number>()
@@ -38,8 +38,9 @@ export class Gaps {
     if (untilMs > this.startMs) this.#until.set(shard, untilMs)
   }
 
+  /** Records since this time may be missing. That concerns any range, because writers may send old samples. */
   lacksSince(shard: number, fromMs: number): void {
-    if (fromMs <= this.endMs) this.#from.set(shard, fromMs)
+    this.#from.set(shard, fromMs)
   }
 
   /** The servers have lost the log of the shard: any sample may be missing until the log continues. */
@@ -73,7 +74,7 @@ export class Gaps {
       )
     if (this.#from.size > 0) {
       const fromMs = Math.min(...this.#from.values())
-      const samples = fromMs > 0 ? `samples since ${time(fromMs)}` : 'samples'
+      const samples = fromMs > 0 ? `samples written since ${time(fromMs)}` : 'samples'
       texts.push(`partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`)
     }
     if (this.#logLost.size > 0)

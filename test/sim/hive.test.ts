@@ -144,6 +144,14 @@ const found: Readonly<
       },
     ],
   },
+  'a node that was cut off answered without a sample that was written late': {
+    seed: 10108178,
+    hasAbsences: true,
+    faults: [
+      { kind: 'node stands still', who: 'b', other: 'c', shard: 2, degree: 0.7091287834399552, atMs: 59_076, forMs: 135_845 },
+      { kind: 'node is cut off from everyone', who: 'c', other: 'b', shard: 0, degree: 0.9456178793535933, atMs: 194_655, forMs: 12_694 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

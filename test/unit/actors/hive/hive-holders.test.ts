@@ -173,6 +173,8 @@ it('says since when a part of the hive that is cut off may lack samples', async 
   const { query, asked } = hive({ cutOff: [1, 2], unreached: [3] })
   const gaps = gapsOf()
   expect(await query(gaps)).toBe('0 of 2, 1 of 2, 2 of 1')
-  expect(gaps.warnings()).toEqual([expect.stringContaining(`samples since ${new Date(nowMs - 60_000).toISOString()} may be missing`)])
+  expect(gaps.warnings()).toEqual([
+    expect.stringContaining(`samples written since ${new Date(nowMs - 60_000).toISOString()} may be missing`),
+  ])
   expect(asked).toEqual(['2:0,1?', '3:2', '2:0?!', '3:1,2?!', '2:1!', '1:2?!'])
 })
