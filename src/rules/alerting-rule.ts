@@ -339,9 +339,10 @@ export class AlertingRule {
     const stepMs = Math.max(resendDelayMs, intervalMs)
     const out: Alert[] = []
     for (const alert of this.active.values()) {
-      const leftMs = (alert.validUntilMs ?? 0) - nowMs
+      // of a restored alert, only the last time is known at which another node found it firing
+      const leftMs = (alert.validUntilMs ?? (alert.firedAtMs ?? 0) + 4 * stepMs) - nowMs
       // evaluations that are in time send an alert again when at least two steps are left
-      if (alert.state !== 'firing' || leftMs <= 0 || leftMs > 1.5 * stepMs) continue
+      if (alert.state !== 'firing' || leftMs <= 0 || (alert.validUntilMs !== null && leftMs > 1.5 * stepMs)) continue
       alert.validUntilMs = nowMs + 4 * stepMs
       out.push({ ...alert })
     }

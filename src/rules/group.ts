@@ -388,6 +388,7 @@ export class GroupState {
       }
     }
     this.shouldRestore = false
+    if (isMoving !== undefined) this.sendExpiring()
     metrics.groupLastRestoreDuration.labels(this.key).set((monotonicMs() - started) / 1000)
   }
 

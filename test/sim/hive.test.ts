@@ -152,6 +152,23 @@ const found: Readonly<
       { kind: 'node is cut off from everyone', who: 'c', other: 'b', shard: 0, degree: 0.9456178793535933, atMs: 194_655, forMs: 12_694 },
     ],
   },
+  'a node had restored a firing alert, and did not send it before its next, slow evaluation': {
+    seed: 10201739,
+    hasAbsences: true,
+    faults: [
+      { kind: 'node is cut off from everyone', who: 'c', other: 'a', shard: 1, degree: 0.36957947385300494, atMs: 65_953, forMs: 113_682 },
+      {
+        kind: 'more nodes crash than there are copies',
+        who: 'b',
+        other: 'c',
+        shard: 0,
+        degree: 0.9296919370268629,
+        atMs: 84_971,
+        forMs: 51_703,
+      },
+      { kind: 'node stands still', who: 'a', other: 'c', shard: 3, degree: 0.7262621425252929, atMs: 131_025, forMs: 82_088 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,
