@@ -129,8 +129,8 @@ export class AlertingRule {
         live.push(alert)
         continue
       } else if (alert.isAssumed === true) {
-        // no end is sent, because another rule may have the same alert: Alertmanagers end it by timeout
-        this.active.delete(key)
+        // no end is sent, because another rule may have the same alert: Alertmanagers end it by timeout. A slot from before it fired says nothing
+        if (timeMs >= (alert.firedAtMs ?? 0)) this.active.delete(key)
         continue
       } else if (
         alert.state === 'pending' &&

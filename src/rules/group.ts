@@ -103,6 +103,8 @@ export class GroupState {
   #lastEvaluationMs = 0
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
+  /** The last slot for which a rule was evaluated. */
+  #slotMs = Infinity
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -251,6 +253,7 @@ export class GroupState {
     const { name: group, file } = this.options
     const span = tracer?.isOn === true ? tracer.begin('rule', 'internal', { name: rule.options.name, group, file }) : null
     metrics.evaluations.labels(this.key).inc()
+    this.#slotMs = slotMs
     let samples = 0
     try {
       samples = await this.#runRule(rule, slotMs, span)
@@ -394,7 +397,8 @@ export class GroupState {
 
   async #restoreEnded(rule: Rule, timeMs: number): Promise<void> {
     const { intervalMs } = this
-    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial: this.#lackedLately(rule, timeMs) }
+    const isPartial = this.#lackedLately(rule, timeMs)
+    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial, evaluatedMs: this.#slotMs }
     rule.lacksAlerts = true
     rule.lacksAlerts = !(await restoreEnded(rule.alerting!, evaluation, rule.query, this.#environment.selectLast))
   }

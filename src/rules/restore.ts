@@ -95,16 +95,17 @@ const firingLabels: ReadonlySet<string> = new Set([...metadataLabels, 'alertstat
 /**
  * Restores alerts that another node evaluated until now, and that ended since or shortly before. The end of an alert is sent repeatedly, in case an
  * Alertmanager missed it, and this node continues to send it. The labels and annotations are evaluated again as of the alert's last slot. If samples
- * cannot be read (`isPartial`), the end of an alert is not certain, so it continues to fire here. So does an alert that fired until this node found it.
+ * cannot be read (`isPartial`), the end of an alert is not certain, so it continues to fire here. So does an alert that fired until this node found it,
+ * or after the last slot that this node has evaluated (`evaluatedMs`).
  * @returns false if series of alerts could not be read. Rejects as selection and queries do.
  */
 export async function restoreEnded(
   rule: AlertingRule,
-  evaluation: AlertEvaluation & Readonly<{ intervalMs: number; isPartial: boolean }>,
+  evaluation: AlertEvaluation & Readonly<{ intervalMs: number; isPartial: boolean; evaluatedMs: number }>,
   expr: string,
   select: SelectLastFunction,
 ): Promise<boolean> {
-  const { timeMs, queryOffsetMs, intervalMs, isPartial, query, signal } = evaluation
+  const { timeMs, queryOffsetMs, intervalMs, isPartial, evaluatedMs, query, signal } = evaluation
   const matchers = [...alertMatchers('ALERTS', rule), equals('alertstate', 'firing')]
   const { labels, times, values, lacks } = await select(matchers, timeMs - resolvedRetentionMs, timeMs, signal)
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
@@ -118,7 +119,7 @@ export async function restoreEnded(
       if (!isMarked) rule.hasFired(key, times[i]! + queryOffsetMs, 2 * intervalMs)
       continue
     }
-    if (isPartial && !isMarked) {
+    if (!isMarked && (isPartial || times[i]! + queryOffsetMs > evaluatedMs)) {
       await rule.goOnFiring(alertLabels, times[i]! + queryOffsetMs, evaluation)
       continue
     }

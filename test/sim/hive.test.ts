@@ -169,6 +169,30 @@ const found: Readonly<
       { kind: 'node stands still', who: 'a', other: 'c', shard: 3, degree: 0.7262621425252929, atMs: 131_025, forMs: 82_088 },
     ],
   },
+  'a node that caught up with old slots ended an alert that had begun after them': {
+    seed: 10305490,
+    hasAbsences: true,
+    faults: [
+      {
+        kind: 'two nodes are cut off from NATS and the others',
+        who: 'a',
+        other: 'c',
+        shard: 2,
+        degree: 0.0987208442493529,
+        atMs: 23_074,
+        forMs: 28_576,
+      },
+      {
+        kind: 'node is cut off together with its NATS server',
+        who: 'c',
+        other: 'a',
+        shard: 3,
+        degree: 0.25358311631364294,
+        atMs: 51_321,
+        forMs: 30_972,
+      },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,
