@@ -28,7 +28,7 @@ export class AppliedNews {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
-  readonly #log: Pick<HiveLog, 'sinceFailureMs'>
+  readonly #log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>
   /** By shard: when this node was last the first living one. */
   readonly #firstMs: number[] = []
   readonly #unsubscribe: () => void
@@ -39,7 +39,7 @@ export class AppliedNews {
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
   #onApplied: OnApplied = () => {}
 
-  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs'>) {
+  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>) {
     this.#log = log
     this.#clock = clock
     this.#bus = bus
@@ -94,11 +94,15 @@ export class AppliedNews {
     return tellerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
-  /** A node that was cut off together with its server has heard its own beats all the time. So the first node may have seemed silent, and have lost contact only now. */
+  /** A node that was cut off together with its server has heard its own beats all the time. So another node may have seemed silent, and have been the first until just now. */
   #mayBeClaimed(shard: number): boolean {
     const { table, number } = this.#membership
-    const isStandIn = table.rows[shard]!.ready[0] !== number
-    return this.#membership.isClaimed(shard) || (isStandIn && this.#log.sinceFailureMs < silentMs)
+    if (this.#membership.isClaimed(shard)) return true
+    if (this.#log.sinceFailureMs >= silentMs) return false
+    const { ready } = table.rows[shard]!
+    if (ready[0] !== number) return true
+    // no node stands in for the first one of the table because of a single lost answer
+    return this.#log.sureMs < silentMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
   #appliedNow(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {

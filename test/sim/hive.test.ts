@@ -193,6 +193,24 @@ const found: Readonly<
       },
     ],
   },
+  'a first node came back with its server just after its stand-in had lost contact, and acknowledged at once': {
+    seed: 10406170,
+    faults: [
+      { kind: 'clock of a node is set', who: 'a', other: 'b', shard: 0, degree: 0.4338347042133882, atMs: 15_629, forMs: 10_713 },
+      { kind: 'requests fail and are slow', who: 'a', other: 'c', shard: 0, degree: 0.3965767073338202, atMs: 16_572, forMs: 9_302 },
+      {
+        kind: 'node is cut off together with its NATS server',
+        who: 'a',
+        other: 'c',
+        shard: 1,
+        degree: 0.18442692145162487,
+        atMs: 16_829,
+        forMs: 41_129,
+      },
+      { kind: 'node stands still', who: 'c', other: 'b', shard: 0, degree: 0.17566326530297527, atMs: 42_923, forMs: 8_018 },
+      { kind: 'node is cut off from everyone', who: 'b', other: 'a', shard: 1, degree: 0.7809075000348396, atMs: 57_449, forMs: 5_373 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

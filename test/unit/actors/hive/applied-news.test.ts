@@ -53,14 +53,16 @@ it.each([
 })
 
 it.each([
-  ['a stand-in waits until the servers have answered for some seconds', 2, 5_000],
-  ['the first node of the table does not', 1, 0],
-])('after an outage, %s', async (_, number, waitMs) => {
+  ['a stand-in waits until the servers have answered for some seconds', 2, 5_000, Infinity],
+  ['the first node of the table does not, if the outage was short', 1, 0, Infinity],
+  ['it does if the outage was long enough for a stand-in, which is silent now', 1, 5_000, 0],
+])('after an outage, %s', async (_, number, waitMs, sureMs) => {
   const clock = simulatedClock(1.7e12)
   const toldMs = []
   const bus = { publish: () => toldMs.push(clock.monotonicMs()), subscribe: () => () => {} }
   const membership = { number, table: { rows: [{ ready: [1, 2] }] }, isAlive: (node) => node === number, isClaimed: () => false }
   const log = {
+    sureMs,
     get sinceFailureMs() {
       return clock.monotonicMs()
     },
