@@ -1,7 +1,8 @@
 // /debug/pprof of a whole server: what V8 tells of all threads, in messages that `go tool pprof` reads where there is one.
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ServerHome, type Server } from '../support/server.ts'
@@ -11,7 +12,9 @@ let server: Server
 beforeAll(async () => {
   home = new ServerHome({ config: 'global: {scrape_interval: 1s}\n', flags: ['--storage.workers=1'] })
   server = await home.start()
-}, 30_000)
+  // Go builds this tool when it is first used, which takes minutes on a busy machine
+  if (hasGo) await promisify(execFile)('go', ['tool', '-n', 'pprof'])
+}, 400_000)
 afterAll(async () => {
   await server.stop()
   home.remove()

@@ -84,11 +84,18 @@ function* readSegment(path: string, bytes: Uint8Array, decompress: Decompressors
     const stored = ((bytes[at + 3]! << 24) | (bytes[at + 4]! << 16) | (bytes[at + 5]! << 8) | bytes[at + 6]!) >>> 0
     at += headerBytes
     if (length > pageBytes - headerBytes) return corrupt(path, start, `a fragment of ${length} bytes`)
-    if (at + length > bytes.length) return corrupt(path, start, 'the segment ends within a record')
-    if (crc32c(bytes, at, at + length) !== stored) return corrupt(path, start, 'checksum of the record does not match')
+    let body = bytes.subarray(at, at + length)
+    const isCut = body.length < length
+    if (isCut) {
+      // Prometheus fills the last page with zeros, so a record that has lost only zeros is whole, and the next segments are read
+      body = new Uint8Array(length)
+      body.set(bytes.subarray(at))
+    }
+    if (crc32c(body) !== stored)
+      return corrupt(path, start, isCut ? 'the segment ends within a record' : 'checksum of the record does not match')
     const begins = type === fragment.whole || type === fragment.first
     if (type > fragment.last || begins !== (parts.length === 0)) return corrupt(path, start, `a fragment of type ${type} out of place`)
-    parts.push(bytes.subarray(at, at + length))
+    parts.push(body)
     partBytes += length
     at += length
     if (partBytes > limits.remoteWriteDecompressedBytesMax) return corrupt(path, start, `a record of more than ${partBytes} bytes`)
