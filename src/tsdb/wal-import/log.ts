@@ -55,17 +55,23 @@ export type LogEntry = Readonly<{ path: string; offset: number; bytes: Uint8Arra
 
 /**
  * All records of the segments.
- * @returns the error that ended the reading, or null. A segment that ends after a whole record is not damaged.
+ * @returns the error that ended the reading, or else a cut that did not end it, or null. A segment that ends after a whole record is not damaged.
  */
 export function* readLog(disk: Disk, segments: readonly string[], decompress: Decompressors): Generator<LogEntry, LogDamage | null> {
+  let cut: LogDamage | null = null
   for (const path of segments) {
-    const damage = yield* readSegment(path, disk.read(path), decompress)
+    const damage = yield* readSegment(path, disk.read(path), decompress, (found) => (cut ??= found))
     if (damage !== null) return damage
   }
-  return null
+  return cut
 }
 
-function* readSegment(path: string, bytes: Uint8Array, decompress: Decompressors): Generator<LogEntry, LogDamage | null> {
+function* readSegment(
+  path: string,
+  bytes: Uint8Array,
+  decompress: Decompressors,
+  onCut: (cut: LogDamage) => void,
+): Generator<LogEntry, LogDamage | null> {
   let parts: Uint8Array[] = []
   let partBytes = 0
   let at = 0
@@ -91,8 +97,9 @@ function* readSegment(path: string, bytes: Uint8Array, decompress: Decompressors
       body = new Uint8Array(length)
       body.set(bytes.subarray(at))
     }
-    if (crc32c(body) !== stored)
-      return corrupt(path, start, isCut ? 'the segment ends within a record' : 'checksum of the record does not match')
+    const why = isCut ? 'the segment ends within a record' : 'checksum of the record does not match'
+    if (crc32c(body) !== stored) return corrupt(path, start, why)
+    if (isCut) onCut(corrupt(path, start, why))
     const begins = type === fragment.whole || type === fragment.first
     if (type > fragment.last || begins !== (parts.length === 0)) return corrupt(path, start, `a fragment of type ${type} out of place`)
     parts.push(body)

@@ -10,13 +10,13 @@ function segment(...body) {
 }
 
 it.each([
-  ['continues after a record that has lost only zeros, as Prometheus does', 2, [[7, 8, 0, 0], [9]], undefined],
-  ['ends at a record that has lost more', 3, [], expect.stringContaining('the segment ends within a record')],
-])('%s', (_, lost, records, damage) => {
+  ['continues after a record that has lost only zeros, as Prometheus does', 2, [[7, 8, 0, 0], [9]]],
+  ['ends at a record that has lost more', 3, []],
+])('%s', (_, lost, records) => {
   const files = { first: segment(7, 8, 0, 0).slice(0, -lost), second: segment(9) }
   const entries = readLog({ read: (path) => files[path] }, ['first', 'second'], {})
   const found = []
   let step = entries.next()
   for (; !step.done; step = entries.next()) found.push([...step.value.bytes])
-  expect([found, step.value?.message]).toEqual([records, damage])
+  expect([found, step.value?.message]).toEqual([records, expect.stringContaining('the segment ends within a record')])
 })
