@@ -1,21 +1,11 @@
 // A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole hive.
 import { expect, it } from 'vitest'
-import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { runningHive } from '../support/running-hive.ts'
 
 const timeout = 60_000
 
 async function hiveOf(names) {
-  const rng = seededRng(7)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 240_000 })
-  calm(world)
-  const workload = new Workload(world, rng.fork(), [])
-  for (const name of names) {
-    world.startNode(name)
-    await world.clock.advance(2_000)
-  }
+  const { world, workload } = await runningHive(7, names)
   await world.clock.advance(20_000)
   const write = (name) => {
     const { appender } = world.node(name).storage

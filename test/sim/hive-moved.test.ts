@@ -2,24 +2,14 @@
 import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/operations.ts'
 import { Gaps } from '../../actors/storage-shard/gaps.ts'
-import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { runningHive } from '../support/running-hive.ts'
 
+const names = ['a', 'b', 'c']
 const written = [{ name: '__name__', kind: '=', value: 'written' }]
 
 it.each([0, 40_000])('answers say what they lack when the last node comes back after %i ms', { timeout: 120_000 }, async (awayMs) => {
-  const rng = seededRng(5)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 240_000 })
+  const { world, workload } = await runningHive(5, names)
   const { clock, nats } = world
-  calm(world)
-  const workload = new Workload(world, rng.fork(), [])
-  const names = ['a', 'b', 'c']
-  for (const name of names) {
-    world.startNode(name)
-    await clock.advance(2_000)
-  }
   await clock.advance(8_000)
   for (const name of names) {
     await world.run(world.restartNode(name, () => nats.move(name)))
@@ -47,16 +37,8 @@ it.each([0, 40_000])('answers say what they lack when the last node comes back a
 })
 
 it('moves back to the old servers, which still have a table of the hive', { timeout: 120_000 }, async () => {
-  const rng = seededRng(5)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 240_000 })
+  const { world, workload } = await runningHive(5, names)
   const { clock, nats } = world
-  calm(world)
-  const workload = new Workload(world, rng.fork(), [])
-  const names = ['a', 'b', 'c']
-  for (const name of names) {
-    world.startNode(name)
-    await clock.advance(2_000)
-  }
   await clock.advance(8_000)
   for (const isBack of [false, true]) {
     for (const name of names) {
