@@ -202,7 +202,7 @@ export class QueryService {
 
   /** The newest float of each matching series in the range, which may be a staleness marker. */
   async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
-    const gaps = new Gaps({ startMs, endMs })
+    const gaps = new Gaps({ startMs })
     const answers = await this.#options.holders.askAll(operations.lastFloats, { matchers, startMs, endMs }, signal, gaps)
     const lacks = gaps.isEmpty ? {} : { lacks: gaps.warnings() }
     if (answers.length === 1) return { ...answers[0]!, ...lacks }
@@ -448,15 +448,8 @@ export class QueryService {
 
 /** Collects the samples that the leaves of a query cannot read. For rules, a function over a range counts as unreadable if a part of the range is. */
 function gapsOf(leaves: readonly Leaf[], isRule: boolean): Gaps {
-  let startMs = Infinity
-  let endMs = -Infinity
-  for (const leaf of leaves) {
-    startMs = Math.min(startMs, leaf.startMs)
-    endMs = Math.max(endMs, leaf.endMs)
-  }
   return new Gaps({
-    startMs,
-    endMs,
+    startMs: leaves.reduce((least, { startMs }) => Math.min(least, startMs), Infinity),
     needsWholeRange: isRule && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
   })
 }

@@ -1,16 +1,14 @@
 // The missing parts of an answer. In a hive, nodes with samples may be unavailable: a caller that passes a `Gaps` gets all readable samples, and a description of the missing ones.
 
 export type GapsOptions = Readonly<{
-  /** The closed range that is read: missing samples outside it are not gaps. */
+  /** The start of the range that is read: missing samples before it are not gaps. */
   startMs: number
-  endMs: number
   /** Whether a shard is left out if its copy lacks a part of the range, because values that are calculated over the whole range would be wrong. */
   needsWholeRange?: boolean
 }>
 
 export class Gaps {
   readonly startMs: number
-  readonly endMs: number
   readonly needsWholeRange: boolean
   /** Number of all shards. */
   shards = 0
@@ -23,9 +21,8 @@ export class Gaps {
   readonly #forgotten = new Set<number>()
   readonly #kept = new Set<number>()
 
-  constructor({ startMs, endMs, needsWholeRange = false }: GapsOptions) {
+  constructor({ startMs, needsWholeRange = false }: GapsOptions) {
     this.startMs = startMs
-    this.endMs = endMs
     this.needsWholeRange = needsWholeRange
   }
 

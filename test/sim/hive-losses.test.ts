@@ -33,7 +33,7 @@ it.each([40_000, 900_000])('goes on without nodes that are lost for good after %
   /** What client 0 has written, as far as it can be read, and what is said to be missing. */
   const read = async () => {
     const nowMs = world.clock.nowMs()
-    const gaps = new Gaps({ startMs: nowMs - 600_000, endMs: nowMs })
+    const gaps = new Gaps({ startMs: nowMs - 600_000 })
     const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: nowMs, samplesMax: 1e6 }
     const series = (await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
     return { series, warnings: gaps.warnings() }

@@ -21,8 +21,8 @@ it.each([0, 40_000])('answers say what they lack when the last node comes back a
   for (const endMs = clock.monotonicMs() + awayMs + 12_000; clock.monotonicMs() < endMs; await clock.advance(100)) {
     const acknowledged = [...workload.written.values()].flat().filter(({ readableMs }) => readableMs < Infinity)
     for (const { name, storage } of world.nodes) {
-      const gaps = new Gaps({ startMs: 0, endMs: clock.nowMs() })
-      const question = { matchers: written, startMs: 0, endMs: gaps.endMs, samplesMax: 1e6 }
+      const gaps = new Gaps({ startMs: 0 })
+      const question = { matchers: written, startMs: 0, endMs: clock.nowMs(), samplesMax: 1e6 }
       const found = await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps).catch(() => null))
       if (found === null) continue
       seen[gaps.isEmpty ? 'whole' : 'partial']++
@@ -50,8 +50,8 @@ it('moves back to the old servers, which still have a table of the hive', { time
   const acknowledged = [...workload.written.values()].flat().filter(({ readableMs }) => readableMs < Infinity)
   expect(acknowledged.at(-1).ackedMs).toBeGreaterThan(clock.monotonicMs() - 5_000)
   for (const { storage } of world.nodes) {
-    const gaps = new Gaps({ startMs: 0, endMs: clock.nowMs() })
-    const question = { matchers: written, startMs: 0, endMs: gaps.endMs, samplesMax: 1e6 }
+    const gaps = new Gaps({ startMs: 0 })
+    const question = { matchers: written, startMs: 0, endMs: clock.nowMs(), samplesMax: 1e6 }
     const found = await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))
     const times = new Set(found.flat().flatMap((series) => [...series.times]))
     expect([

@@ -26,7 +26,7 @@ async function hiveWithShortLogs(logs) {
   } else while ([0, 1, 2, 3].some((shard) => world.nats.stream(shard).first === 1)) await world.clock.advance(10_000)
   /** The number of samples in a range that node a reads, and its warnings. */
   const read = async (startMs, endMs) => {
-    const gaps = new Gaps({ startMs, endMs })
+    const gaps = new Gaps({ startMs })
     const question = { matchers: [{ name: '__name__', kind: '=~', value: 'up|mark|written' }], startMs, endMs, samplesMax: 1e6 }
     const series = (await world.run(world.node('a').storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
     return { samples: series.reduce((sum, { times }) => sum + times.length, 0), warnings: gaps.warnings() }

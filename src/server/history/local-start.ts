@@ -13,7 +13,7 @@ export async function localStartMs(
 ): Promise<number> {
   const leavingMs = leavingUntilMs()
   // a query that needs shards of nodes that are away says so by itself
-  const gaps = (): Gaps => new Gaps({ startMs: -Infinity, endMs: Infinity })
+  const gaps = (): Gaps => new Gaps({ startMs: -Infinity })
   const [metas, statuses] = await Promise.all([
     holders.askAll(operations.blocks, null, undefined, gaps()),
     holders.askAll(operations.status, null, undefined, gaps()),

@@ -106,10 +106,10 @@ async function partly<Q, A>(
   holders: SeriesHolders,
   operation: Operation<Q, A>,
   question: Q,
-  { startMs, endMs, partialResponse = true }: Range & Readonly<{ partialResponse?: boolean }>,
+  { startMs, partialResponse = true }: Range & Readonly<{ partialResponse?: boolean }>,
   signal?: Cancellation,
 ): Promise<Readonly<{ answers: A[]; warnings: string[] }>> {
-  const gaps = new Gaps({ startMs, endMs })
+  const gaps = new Gaps({ startMs })
   const answers = await holders.askAll(operation, question, signal, gaps)
   const warnings = gaps.warnings()
   if (!partialResponse && warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))

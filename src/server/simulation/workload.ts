@@ -162,7 +162,8 @@ export class Workload {
         // A node that stood still may find out much later that another node has accepted the sample
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#tell(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
-        if (!pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
+        // Its refusal does not make the sample readable: the other node may still keep it on its disk
+        if (appended === 1 && !pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },

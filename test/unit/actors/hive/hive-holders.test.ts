@@ -80,7 +80,7 @@ function hive({
   return { query, asked, world, clock }
 }
 
-const gapsOf = (options) => new Gaps({ startMs: nowMs - 3_600_000, endMs: nowMs, ...options })
+const gapsOf = (options) => new Gaps({ startMs: nowMs - 3_600_000, ...options })
 
 it.each([
   ['each shard is read from its first node', {}, ['1:0', '2:1', '3:2'], '0 of 1, 1 of 2, 2 of 3'],
