@@ -9,10 +9,11 @@ import { tellerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shard.ts'
 import type { HiveLog } from './hive-log.ts'
 
-export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null) => void
-type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number]
-/** `offsets`: shard and offset of each record of one writer, in turn. `refusals`: by index of the record in `offsets`. */
-type News = { offsets: number[]; refusals: [at: number, refused: Uint32Array][] }
+/** `isPartial`: the copy lacks older records, so that it may have taken samples that whole copies refuse. */
+export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean) => void
+type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
+/** `offsets`: shard and offset of each record of one writer, in turn. `refusals` and `partial` name records by their index in `offsets`. */
+type News = { offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
 /** How long a former first node continues to report: less than the time after which readers trust the new one (hive-holders.ts). */
 const tellOnMs = 8_000
@@ -45,9 +46,10 @@ export class AppliedNews {
     this.#bus = bus
     this.#membership = membership
     this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
-      const { offsets, refusals } = body as News
+      const { offsets, refusals, partial = [] } = body as News
       const refused = new Map(refusals)
-      for (let i = 0; i < offsets.length; i += 2) this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null)
+      const unsure = new Set(partial)
+      for (let i = 0; i < offsets.length; i += 2) this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i))
     })
   }
 
@@ -62,7 +64,9 @@ export class AppliedNews {
   }
 
   /** A copy on this node has applied a record. */
-  applied(...record: Applied): void {
+  applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
+    const { table, number } = this.#membership
+    const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]
     if (!this.#membership.isCutOff && this.#unsure.length === 0) return this.#whenUnclaimed(record)
     // While this node does not hear the others, it cannot know whether it is the first: after a reconnection, it hears them within a second
     if (this.#unsure.push(record) === 1)
@@ -105,18 +109,19 @@ export class AppliedNews {
     return this.#log.sureMs < silentMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
-  #appliedNow(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
+  #appliedNow(...[shard, offset, refusals, publisher, isPartial]: Applied): void {
     const { number } = this.#membership
     const nowMs = this.#clock.monotonicMs()
     if (tellerOf(this.#membership, shard) === number) this.#firstMs[shard] = nowMs
     else if (!(nowMs - this.#firstMs[shard]! < tellOnMs)) return
     const writer = Math.floor(publisher / publisherEpochs)
-    if (writer === number) return this.#onApplied(shard, offset, refusals)
+    if (writer === number) return this.#onApplied(shard, offset, refusals, isPartial)
     if (writer === 0) return
     if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
     let news = this.#waiting.get(writer)
     if (news === undefined) this.#waiting.set(writer, (news = { offsets: [], refusals: [] }))
     if (refusals !== null) news.refusals.push([news.offsets.length, refusals])
+    if (isPartial) (news.partial ??= []).push(news.offsets.length)
     news.offsets.push(shard, offset)
   }
 

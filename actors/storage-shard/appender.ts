@@ -46,7 +46,7 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal?: () => string | null
-  /** Age up to which no shard refuses a sample as too old. If the report on an older one does not come, its append fails. Default: any age. */
+  /** Age up to which no shard refuses a sample as too old. If no whole copy reports on an older one, its append fails. Default: any age. */
   safeAgeMs?: number
   /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
   forgetMs?: number
@@ -397,6 +397,7 @@ export class LogAppender implements Appender {
     const early = outbox.early.get(offset)
     if (early !== undefined) {
       outbox.early.delete(offset)
+      if (offset <= outbox.partialUntil) this.#doubt(waiter)
       this.#finish(waiter, early)
       return
     }
@@ -413,7 +414,7 @@ export class LogAppender implements Appender {
     leave(parts)
   }
 
-  /** Fails the appends of a record without a report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
+  /** Fails the appends of a record without a whole copy's report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
   #doubt({ parts, sinceMs }: RecordWaiter): void {
     const { clock, safeAgeMs = Infinity } = this.#options
     const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
@@ -421,15 +422,19 @@ export class LogAppender implements Appender {
       if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
       owner.failure ??= new PromhiveError(
         'UNAVAILABLE',
-        'cannot append: samples may be too old, and no node has said whether they are stored',
+        'cannot append: samples may be too old, and no node with a whole copy has said whether they are stored',
       )
     }
   }
 
-  /** Must be called for every record that a shard has applied; `refusals` are for readRefusals, null if there are none. */
-  applied(shard: number, offset: number, refusals: Uint32Array | null): void {
+  /**
+   * Must be called for every record that a shard has applied; `refusals` are for readRefusals, null if there are none.
+   * @param isPartial the copy lacks older records. It may not know the newest sample of the shard, and then takes samples that are too old for whole copies.
+   */
+  applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial = false): void {
     const outbox = this.#outboxes[shard]!
     outbox.isSilent = false
+    if (isPartial) outbox.partialUntil = Math.max(outbox.partialUntil, offset)
     if (refusals !== null && offset > outbox.announcedAt) this.#announceAgain(outbox, refusals)
     // records are applied in order, so the earlier ones are applied too, and only the reports got lost
     for (const [earlier, one] of outbox.waiting) {
@@ -444,6 +449,7 @@ export class LogAppender implements Appender {
       return
     }
     outbox.waiting.delete(offset)
+    if (isPartial) this.#doubt(waiter)
     this.#finish(waiter, refusals)
   }
 

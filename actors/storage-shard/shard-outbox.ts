@@ -41,6 +41,8 @@ export interface ShardOutbox {
   isSilent: boolean
   /** Offset of the newest record when all series were last to be announced again: refusals up to there need no further announcement. */
   announcedAt: number
+  /** Offset of the last record that a partial copy has reported. */
+  partialUntil: number
   /** The open series; null if they never have to be announced again. */
   readonly open: OpenSeries | null
 }
@@ -67,6 +69,7 @@ export function newOutbox(shard: number, keepsSeries: boolean): ShardOutbox {
     early: new Map(),
     isSilent: false,
     announcedAt: -1,
+    partialUntil: -1,
     open: keepsSeries ? new OpenSeries() : null,
   }
 }

@@ -211,6 +211,16 @@ const found: Readonly<
       { kind: 'node is cut off from everyone', who: 'b', other: 'a', shard: 1, degree: 0.7809075000348396, atMs: 57_449, forMs: 5_373 },
     ],
   },
+  'a partial copy acknowledged a sample that was too old for the whole ones': {
+    seed: 10602099,
+    hasAbsences: true,
+    faults: [
+      { kind: 'requests fail and are slow', who: 'c', other: 'a', shard: 3, degree: 0.6089800606114041, atMs: 39_720, forMs: 5_028 },
+      { kind: 'node stands still', who: 'c', other: 'a', shard: 0, degree: 0.5055499992461224, atMs: 53_281, forMs: 157_061 },
+      { kind: 'node is cut off from everyone', who: 'b', other: 'a', shard: 3, degree: 0.4093489025590913, atMs: 53_356, forMs: 131_975 },
+      { kind: 'node stands still', who: 'a', other: 'c', shard: 2, degree: 0.15649725626449762, atMs: 126_577, forMs: 85_386 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

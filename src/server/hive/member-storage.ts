@@ -279,9 +279,9 @@ export class MemberStorage implements HivePart {
     const { clock, membership, log, bus, logger } = this.#parts
     this.#hasEnded = hasEnded
     this.#workers = workers
-    this.#news.tell((shard, offset, refusals) => {
+    this.#news.tell((shard, offset, refusals, isPartial) => {
       this.#log.applied(shard, offset)
-      appender.applied(shard, offset, refusals)
+      appender.applied(shard, offset, refusals, isPartial)
     })
     const peers = this.#peers
     const maker = new CopyMaker({ ...this.#parts, peers, bytesPerSecond: copyBytesPerSecond })

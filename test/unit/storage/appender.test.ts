@@ -65,20 +65,24 @@ it('waits once for word of a shard that is silent, and again when it has been he
   expect(await waitedMs()).toBeGreaterThanOrEqual(2_000)
 })
 
-it.each(['is overdue', 'is overtaken'])('fails an append that may be too old if its report %s', async (what) => {
-  const clock = simulatedClock(1.7e12)
-  let offset = 0
-  const log = { append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: ++offset }) } as unknown as Log
-  const options = { shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30, safeAgeMs: 60_000 }
-  const appender = new LogAppender({ log, clock, ...options })
-  const handles = Uint32Array.of(appender.open(labelsFromObject({ i: '0' })))
-  const outcomes = Promise.allSettled(
-    [61_000, 59_000].map((ageMs) =>
-      appender.append({ length: 1, handles, values: Float64Array.of(1), times: Float64Array.of(clock.nowMs() - ageMs), timeMs: 0 }),
-    ),
-  )
-  await clock.advance(100)
-  if (what === 'is overtaken') appender.applied(0, offset + 1, null)
-  await clock.advance(3_000)
-  expect(await outcomes).toMatchObject([{ reason: { code: 'UNAVAILABLE' } }, { value: { appended: 1 } }])
-})
+it.each(['is overdue', 'is overtaken', 'is that of a partial copy'])(
+  'fails an append that may be too old if its report %s',
+  async (what) => {
+    const clock = simulatedClock(1.7e12)
+    let offset = 0
+    const log = { append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: ++offset }) } as unknown as Log
+    const options = { shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30, safeAgeMs: 60_000 }
+    const appender = new LogAppender({ log, clock, ...options })
+    const handles = Uint32Array.of(appender.open(labelsFromObject({ i: '0' })))
+    const outcomes = Promise.allSettled(
+      [61_000, 59_000].map((ageMs) =>
+        appender.append({ length: 1, handles, values: Float64Array.of(1), times: Float64Array.of(clock.nowMs() - ageMs), timeMs: 0 }),
+      ),
+    )
+    await clock.advance(100)
+    if (what === 'is overtaken') appender.applied(0, offset + 1, null)
+    if (what === 'is that of a partial copy') appender.applied(0, offset, null, true)
+    await clock.advance(3_000)
+    expect(await outcomes).toMatchObject([{ reason: { code: 'UNAVAILABLE' } }, { value: { appended: 1 } }])
+  },
+)

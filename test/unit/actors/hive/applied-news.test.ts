@@ -31,6 +31,24 @@ it('the first living node of a shard tells its writers', async () => {
   expect(await applied(4)).toEqual(['1 tells hive.applied.3'])
 })
 
+it('a writer learns that a report is that of a partial copy', async () => {
+  const clock = simulatedClock(1.7e12)
+  const listeners = new Map()
+  const bus = { publish: (subject, message) => listeners.get(subject)(message), subscribe: (subject, hear) => listeners.set(subject, hear) }
+  const table = { rows: [{ ready: [1], learning: [], partial: [2] }, { ready: [2], learning: [] }] } // prettier-ignore
+  const [holder, writer] = [2, 3].map(
+    (number) => new AppliedNews(bus, { number, table, isAlive: (node) => node !== 1, isClaimed: () => false }, clock, answering),
+  )
+  const told = []
+  writer.tell((shard, _offset, _refusals, isPartial) => told.push({ shard, isPartial }))
+  for (const shard of [1, 0]) holder.applied(shard, 1, null, 3 * publisherEpochs + 1)
+  await clock.advance(1)
+  expect(told).toEqual([
+    { shard: 1, isPartial: false },
+    { shard: 0, isPartial: true },
+  ])
+})
+
 it.each([
   ['until the previous one has given up its place', 1_000, 1_000],
   ['for some seconds at most', Infinity, 6_000],
