@@ -89,6 +89,9 @@ export interface VersionedValue {
   write(value: Uint8Array, expected: number): Promise<number | null>
 }
 
+/** Names a value about what the hive has sent: the progress of remote write in a shard, or the alerts that fire. */
+export type SentName = number | 'alerts'
+
 /** The one value that all nodes agree on. */
 export interface Table extends VersionedValue {
   /**

@@ -51,8 +51,9 @@ const lookAgainMs = 5_000
 /** Longer than a node waits for the servers before it answers (copy-answers.ts). */
 const lookSilentMs = 1_300
 const probeMs = 500
-/** For how long a shard counts as lost before its silent nodes are asked again. */
-const lostForMs = 5_000
+/** How often the silent nodes of a lost shard are pinged, and how long a query waits for that: a node whose machine is gone takes seconds to fail. */
+const pingEveryMs = 5_000
+const pingWaitMs = 250
 
 type Share = { readonly node: number; readonly shards: number[]; isLookedUp: boolean }
 /** What all nodes that were reached know together. */
@@ -87,8 +88,9 @@ export class HiveHolders implements SeriesHolders {
   readonly #silentUntilMs = new Map<number, number>()
   /** For each node, when it last failed to answer what it knows. */
   readonly #lookedMs = new Map<number, number>()
-  /** By shard that no node answered for: until when it counts as lost. */
-  readonly #lostUntilMs = new Map<number, number>()
+  /** Shards that no node answered for. While their nodes are silent, queries do not ask for them until one of these nodes answers a ping. */
+  readonly #lost = new Set<number>()
+  #pingedMs = -Infinity
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
 
@@ -106,6 +108,7 @@ export class HiveHolders implements SeriesHolders {
       for (const shard of this.#firsts.keys()) {
         this.#firstOf(shard)
         this.#copiesOf(shard)
+        if (!this.#isLost(shard)) this.#lost.delete(shard)
       }
     })
   }
@@ -120,6 +123,7 @@ export class HiveHolders implements SeriesHolders {
     let open = this.#membership.table.rows.map((_, shard) => shard)
     if (gaps !== undefined) {
       gaps.shards = open.length
+      if (this.#lost.size > 0) await this.#pingLost()
       lost.push(...open.filter((shard) => this.#isLost(shard)))
       open = open.filter((shard) => !lost.includes(shard))
     }
@@ -136,7 +140,7 @@ export class HiveHolders implements SeriesHolders {
       if (without.length > 0) {
         why = this.#unreadable(without[0]!, failures)
         if (gaps === undefined) throw why
-        for (const shard of without) this.#lostUntilMs.set(shard, this.#clock.monotonicMs() + lostForMs)
+        for (const shard of without) this.#lost.add(shard)
         lost.push(...without)
       }
       open = []
@@ -225,14 +229,24 @@ export class HiveHolders implements SeriesHolders {
     return (await Promise.all(Array.from(byNode, ask))).flat()
   }
 
+  /** A silent node may still answer by HTTP, for example if it has moved to other servers. */
+  async #pingLost(): Promise<void> {
+    const { rows } = this.#membership.table
+    for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
+    if (this.#lost.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
+    this.#pingedMs = this.#clock.monotonicMs()
+    const ping = async (node: number): Promise<void> => {
+      await this.#peers.ask(node, { kind: 'ping' }, lookDeadlineMs)
+      for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
+    }
+    const silent = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
+    await Promise.race([Promise.allSettled(Array.from(silent, ping)), this.#clock.sleep(pingWaitMs)])
+  }
+
   #isLost(shard: number): boolean {
     const { ready } = this.#membership.table.rows[shard]!
     const { number, isCutOff } = this.#membership
-    return (
-      !isCutOff &&
-      this.#clock.monotonicMs() < (this.#lostUntilMs.get(shard) ?? -Infinity) &&
-      !ready.some((node) => node === number || this.#membership.isAlive(node))
-    )
+    return !isCutOff && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
   }
 
   #ask<Q, A>(

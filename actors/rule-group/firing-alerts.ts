@@ -9,9 +9,16 @@ const subject = 'hive.alerts'
 /** A character takes up to three bytes, and NATS accepts 1 MiB by default. */
 const messageCharactersMax = 100_000
 const alertCharacters = 100
+/** The size of `all`: it is stored as one message. */
+const allCharactersMax = 300_000
 const sweepEveryMs = 60_000
 
-type News = Readonly<{ rule: string; firing: readonly SentAlert[]; resolved: readonly string[] }>
+export type RuleAlerts = Readonly<{ rule: string; firing: readonly SentAlert[] }>
+type News = RuleAlerts & Readonly<{ resolved: readonly string[] }>
+
+function charactersOf({ labels, annotations }: Pick<SentAlert, 'labels' | 'annotations'>): number {
+  return [...labels, ...annotations].reduce((sum, text) => sum + text.length + 1, alertCharacters)
+}
 
 export class FiringAlerts {
   readonly #bus: Bus
@@ -20,6 +27,10 @@ export class FiringAlerts {
   /** By rule, and by the labelsKey of the alert. */
   readonly #rules = new Map<string, Map<string, SentAlert>>()
   #sweptMs: number
+  /** Grows with all news. */
+  changes = 0
+  /** Called when this node has learned of alerts that were sent while it was away. */
+  onRecall: () => void = () => {}
 
   constructor(bus: Bus, clock: Clock) {
     this.#bus = bus
@@ -33,7 +44,7 @@ export class FiringAlerts {
     let news = { rule, firing: [] as SentAlert[], resolved: [] as string[] }
     let characters = 0
     for (const { state, labels, annotations, value, activeAtMs, firedAtMs, validUntilMs } of alerts) {
-      const size = [...labels, ...annotations].reduce((sum, text) => sum + text.length + 1, alertCharacters)
+      const size = charactersOf({ labels, annotations })
       if (size > messageCharactersMax) continue
       if (characters + size > messageCharactersMax) {
         this.#publish(news)
@@ -50,6 +61,29 @@ export class FiringAlerts {
   /** The alerts of a rule that fire, as far as Alertmanagers know. */
   of(rule: string): SentAlert[] {
     return [...(this.#rules.get(rule)?.values() ?? [])].filter((alert) => this.#isValid(alert))
+  }
+
+  /** The alerts of all rules, as many as fit into one message. Rules with few alerts come first, so that a flood of one rule displaces no others. */
+  all(): RuleAlerts[] {
+    const rules = Array.from(this.#rules.keys(), (rule) => ({ rule, firing: this.of(rule) }))
+    let characters = 0
+    return rules
+      .sort((a, b) => a.firing.length - b.firing.length)
+      .map(({ rule, firing }) => ({
+        rule,
+        firing: firing.filter((alert, i) => (characters += charactersOf(alert) + (i === 0 ? rule.length : 0)) <= allCharactersMax),
+      }))
+      .filter(({ firing }) => firing.length > 0)
+  }
+
+  /** Adds alerts from another node's `all`, unless this node has later news of them. */
+  recall(rules: readonly RuleAlerts[]): void {
+    for (const { rule, firing } of rules) {
+      const known = this.#rules.get(rule)
+      const isNewer = (alert: SentAlert): boolean => (alert.validUntilMs ?? 0) > (known?.get(labelsKey(alert.labels))?.validUntilMs ?? 0)
+      this.#hear({ rule, firing: firing.filter(isNewer), resolved: [] })
+    }
+    if (rules.length > 0) this.onRecall()
   }
 
   stop(): void {
@@ -69,6 +103,7 @@ export class FiringAlerts {
   #hear({ rule, firing, resolved }: News): void {
     const alerts = this.#rules.get(rule) ?? new Map<string, SentAlert>()
     this.#rules.set(rule, alerts)
+    this.changes++
     for (const alert of firing) alerts.set(labelsKey(alert.labels), alert)
     for (const key of resolved) alerts.delete(key)
     if (this.#clock.monotonicMs() - this.#sweptMs > sweepEveryMs) this.#sweep()

@@ -103,6 +103,10 @@ export class RuleManager {
       tell: (group, rule, alerts) => parts.firing?.tell(ruleKey(group, rule), alerts),
       notify: (expr, alerts) => parts.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
+    if (parts.firing !== undefined)
+      parts.firing.onRecall = () => {
+        for (const group of this.#groups.values()) if (group.actor !== null && group.state.shouldRestore) this.#inherit(group)
+      }
     this.#unshare = parts.share?.onChange(() => {
       // The expressions have been parsed before, so this cannot fail
       void this.#changes.run(async () => (this.#options === null ? undefined : this.#apply(this.#options)))
@@ -252,13 +256,13 @@ export class RuleManager {
 
   #run(group: Running): void {
     if (group.actor !== null) return
-    const { clock, runtime, share, firing } = this.#parts
+    const { clock, runtime, share } = this.#parts
     const { intervalMs, options, key } = group.state
     const phaseMs = groupPhaseMs(share === undefined ? options.file : sharedFile(options.file), options.name, intervalMs)
     const missedFromMs = share?.missedFromMs?.(slotIn(share, options)) ?? Infinity
     const isShared = share !== undefined
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
-    if (group.isTakenOver) group.state.inherit((rule) => firing?.of(ruleKey(options, rule)) ?? [])
+    this.#inherit(group)
     group.actor = runtime.start({
       id: key,
       kind: 'rule-group',
@@ -284,6 +288,10 @@ export class RuleManager {
       busy: (snapshot) => !snapshot.matches('waiting'),
       onFailure: () => group.state.cancel(),
     })
+  }
+
+  #inherit({ state, isTakenOver }: Running): void {
+    if (isTakenOver) state.inherit((rule) => this.#parts.firing?.of(ruleKey(state.options, rule)) ?? [])
   }
 
   async #end({ actor }: Running): Promise<void> {

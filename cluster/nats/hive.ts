@@ -2,7 +2,7 @@
 import type { NatsOptions } from './options.ts'
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import { DiscardPolicy } from '@nats-io/jetstream'
-import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
+import type { Bus, SentName, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { natsBus } from './bus.ts'
 import { lastMessage } from './last-message.ts'
 import { NatsLink } from './link.ts'
@@ -16,8 +16,7 @@ export interface NatsHive {
   readonly bus: Bus
   readonly log: SharedLog
   readonly table: Table
-  /** The progress of remote write in a shard. */
-  sent(shard: number): VersionedValue
+  sent(name: SentName): VersionedValue
   readonly link: NatsLink
   metrics(): MetricFamily[]
   close(): Promise<void>
@@ -39,11 +38,11 @@ export async function openNatsHive(options: NatsOptions, process: string): Promi
     bus: natsBus(link, names, process),
     log,
     table,
-    sent: (shard) =>
+    sent: (name) =>
       lastMessage(link, streams, {
-        what: 'how far remote write has come',
+        what: name === 'alerts' ? 'which alerts fire' : 'how far remote write has come',
         stream: names.sentStream,
-        subject: names.sentSubject(shard),
+        subject: names.sentSubject(name),
         config,
         isBesideOthers: true,
       }),

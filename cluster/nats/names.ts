@@ -2,9 +2,11 @@
 //   promhive.<hive>.log.<shard>      records of a shard, kept by the stream promhive-<hive>-log-<shard>
 //   promhive.<hive>.table            the table, kept by the stream promhive-<hive>-table
 //   promhive.<hive>.sent.<shard>     progress of remote write in a shard, kept by the stream promhive-<hive>-sent
+//   promhive.<hive>.sent.alerts      alerts that fire while a node is away, kept by the same stream
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          answers to them      promhive.<hive>.inbox.…  answers of the servers
 import { PromhiveError } from '../../src/base/errors.ts'
+import type { SentName } from '../ports.ts'
 
 export interface HiveNames {
   readonly hive: string
@@ -16,8 +18,8 @@ export interface HiveNames {
   shardOf(stream: string): number | null
   readonly tableSubject: string
   readonly tableStream: string
-  /** Subject of remote write's progress with a shard; `*` stands for all shards. */
-  sentSubject(shard: number | '*'): string
+  /** `*` stands for all names. */
+  sentSubject(name: SentName | '*'): string
   readonly sentStream: string
   readonly bus: string
   readonly reply: string
@@ -44,7 +46,7 @@ export function hiveNames(hive: string): HiveNames {
     },
     tableSubject: `${root}.table`,
     tableStream: `${streams}-table`,
-    sentSubject: (shard) => `${root}.sent.${shard}`,
+    sentSubject: (name) => `${root}.sent.${name}`,
     sentStream: `${streams}-sent`,
     bus: `${root}.bus`,
     reply: `${root}.reply`,

@@ -7,7 +7,7 @@ import type { Wire } from './wire.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { embeddedBus } from '../embedded/bus.ts'
-import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
+import type { Bus, SentName, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { simulatedBus, type BusFaults } from './bus.ts'
 import { reconnectingBus } from './reconnecting-bus.ts'
 import { simulatedSharedLog } from './shared-log.ts'
@@ -53,7 +53,7 @@ export interface SimulatedConnection {
   readonly log: SharedLog
   readonly table: Table
   /** The progress of remote write in a shard. */
-  sent(shard: number): VersionedValue
+  sent(name: SentName): VersionedValue
   /** Ends the connection like a crash: messages in transit are lost. */
   close(): void
 }
@@ -62,18 +62,18 @@ export interface SimulatedConnection {
 class Store {
   readonly streams = new Map<number, Stream>()
   readonly table = tableStream()
-  readonly sent = new Map<number, Stream>()
+  readonly sent = new Map<SentName, Stream>()
 
   readonly stream = (shard: number): Stream => made(this.streams, shard)
-  readonly sentOf = (shard: number): Stream => made(this.sent, shard)
+  readonly sentOf = (name: SentName): Stream => made(this.sent, name)
   get all(): Stream[] {
     return [...this.streams.values(), this.table, ...this.sent.values()]
   }
 }
 
-function made(streams: Map<number, Stream>, shard: number): Stream {
-  let known = streams.get(shard)
-  if (known === undefined) streams.set(shard, (known = new Stream()))
+function made<Name>(streams: Map<Name, Stream>, name: Name): Stream {
+  let known = streams.get(name)
+  if (known === undefined) streams.set(name, (known = new Stream()))
   return known
 }
 
@@ -139,7 +139,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       bus,
       log: simulatedSharedLog(way, store.stream, connected(node) ? store.streams : new Map()),
       table: simulatedTable(way, store.table),
-      sent: (shard: number) => simulatedTable(way, store.sentOf(shard)),
+      sent: (name: SentName) => simulatedTable(way, store.sentOf(name)),
       turn: bus.turn,
       close() {
         open = false

@@ -182,7 +182,11 @@ export class AlertingRule {
   /** Continues the alerts that another node has sent for this rule. Those that a complete evaluation does not find are dropped. */
   inherit(alerts: readonly SentAlert[]): void {
     const rest = { resolvedAtMs: null, lastSentAtMs: null, keepFiringSinceMs: null, isAssumed: true, isInherited: true }
-    for (const alert of alerts) this.active.set(labelsKey(alert.labels), { ...alert, ...rest, state: 'firing' })
+    for (const alert of alerts) {
+      const key = labelsKey(alert.labels)
+      // if this node has sent the alert or its end already, it knows better
+      if ((this.active.get(key)?.state ?? 'pending') === 'pending') this.active.set(key, { ...alert, ...rest, state: 'firing' })
+    }
   }
 
   /** Continues an alert that fired on another node, while its samples cannot be read. @param firedMs when it is known to have fired. */

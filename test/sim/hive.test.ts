@@ -221,6 +221,22 @@ const found: Readonly<
       { kind: 'node stands still', who: 'a', other: 'c', shard: 2, degree: 0.15649725626449762, atMs: 126_577, forMs: 85_386 },
     ],
   },
+  'the only node that knew of an alert stood still just before the others came back': {
+    seed: 10700054,
+    hasAbsences: true,
+    faults: [
+      {
+        kind: 'more nodes crash than there are copies',
+        who: 'b',
+        other: 'c',
+        shard: 0,
+        degree: 0.24741275512099825,
+        atMs: 45_053,
+        forMs: 69_145,
+      },
+      { kind: 'node stands still', who: 'a', other: 'c', shard: 0, degree: 0.9846976161972594, atMs: 113_611, forMs: 93_481 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

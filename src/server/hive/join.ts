@@ -11,7 +11,7 @@ import type { Random } from '../../ports/random.ts'
 import { parseNatsAddresses } from '../../../cluster/nats/address.ts'
 import { credentialsOfFile } from '../../../cluster/nats/credentials.ts'
 import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
-import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
+import type { Bus, SentName, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { clusterMetrics } from './cluster-backend.ts'
@@ -35,7 +35,7 @@ export interface Hive {
   readonly bus: Bus
   readonly log: SharedLog
   /** The shared progress of remote write in a shard. */
-  sent(shard: number): VersionedValue
+  sent(name: SentName): VersionedValue
   readonly membership: NodeMembership
   metrics(): MetricFamily[]
   close(): Promise<void>
@@ -98,7 +98,7 @@ export async function joinHive(options: JoinOptions, parts: JoinParts): Promise<
     return {
       bus: nats.bus,
       log: nats.log,
-      sent: (shard) => nats.sent(shard),
+      sent: (name) => nats.sent(name),
       membership,
       metrics: () => [...clusterMetrics(membership), ...nats.metrics()],
       async close() {

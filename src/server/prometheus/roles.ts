@@ -28,15 +28,16 @@ import { offsetSeed } from '../../scrape/target.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { questions, type Channel } from '../../../protocols/bus/control.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
+import type { Membership, WorkShare } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
 import { Notifier, type NotifierParts } from '../../../actors/notifier/notifier.ts'
 import { ActiveQueries } from '../../../actors/query/active-queries.ts'
 import { QueryLog } from '../../../actors/query/query-log.ts'
 import { QueryService } from '../../../actors/query/query-service.ts'
 import { assignGroups } from '../../../actors/rule-group/control.ts'
-import type { Bus } from '../../../cluster/ports.ts'
+import type { Bus, SentName, VersionedValue } from '../../../cluster/ports.ts'
 import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
+import { StoredAlerts } from '../../../actors/rule-group/stored-alerts.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import { assignDeadlineMs, ControlPlane } from '../../../actors/runtime/control.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
@@ -73,8 +74,8 @@ export type RolePorts = Readonly<{
   hostname: string
   metrics: MetricsRegistry
   logger: Logger
-  /** The hive with which this node shares targets and rule groups; null if it is alone. */
-  hive: Readonly<{ membership: Pick<Membership, 'table' | 'work' | 'weighBy' | 'unseenBy'>; bus: Bus }> | null
+  /** The hive with which this node shares targets and rule groups; null if it is alone. `work` replaces that of the membership, for the simulator. */
+  hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; sent: (name: SentName) => VersionedValue }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries
   /** Takes alerts in this process; null if it has no Alertmanager. */
@@ -94,6 +95,7 @@ export class Roles {
   readonly #activeQueries: ActiveQueries
   readonly #notifier: Notifier<RelabelRule>
   readonly #rules: RuleManager
+  readonly #storedAlerts: StoredAlerts | null
   readonly #scrapes: ScrapeManager
   readonly #scrapeDiscovery: DiscoveryManager
   readonly #notifyDiscovery: DiscoveryManager
@@ -176,11 +178,14 @@ export class Roles {
     const { hive } = ports
     const pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#pauses = pauses
-    const share = { pauses, ...(hive !== null && { share: hive.membership.work }) }
+    const share = { pauses, ...(hive !== null && { share: hive.work ?? hive.membership.work }) }
+    const firing = hive === null ? null : new FiringAlerts(hive.bus, clock)
+    this.#storedAlerts =
+      hive === null || firing === null ? null : new StoredAlerts({ firing, value: hive.sent('alerts'), membership: hive.membership, clock })
     this.#rules = new RuleManager({
       ...shared,
       ...share,
-      ...(hive !== null && { firing: new FiringAlerts(hive.bus, clock) }),
+      ...(firing !== null && { firing }),
       query: (expr, timeMs, signal, origin) => queries.ruleQuery(expr, timeMs, signal, origin),
       selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
       appender: storage.appender,
@@ -367,6 +372,7 @@ export class Roles {
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()
     await this.#scrapes.stop()
+    this.#storedAlerts?.stop()
     await this.#rules.stop()
     await Promise.all([this.#notifier.stop(), this.#remoteWrite.stop()])
     const late = await this.runtime.stop(stopDeadlineMs)

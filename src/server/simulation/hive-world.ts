@@ -288,7 +288,7 @@ export class HiveWorld {
     const roles = new Roles(settings, storage, loaded, {
       ...parts,
       hostname: name,
-      hive: { membership: this.#mistake.membership(membership), bus: wired.bus },
+      hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, sent: (one) => wired.sent(one) },
       metrics: new MetricsRegistry(),
       resolver: { resolve: async () => [] },
       sockets: this.wire.sockets(name),

@@ -133,8 +133,8 @@ export class Machine {
         write: (value, expected) => this.arrive(table.write(value, expected)),
         watch: (handler) => table.watch((value) => this.pass(() => handler(value))),
       },
-      sent: (shard) => {
-        const value = sent(shard)
+      sent: (name) => {
+        const value = sent(name)
         return { read: () => this.arrive(value.read()), write: (bytes, expected) => this.arrive(value.write(bytes, expected)) }
       },
     }

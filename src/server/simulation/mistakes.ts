@@ -1,5 +1,4 @@
 // Planted mistakes, to test that the simulation finds them. Each is between the server's code and one of its ports. The server does not know of them.
-import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import type { WorkShare } from '../../../actors/membership/membership.ts'
 import type { SimulatedConnection } from '../../../cluster/simulated/nats.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -16,7 +15,7 @@ export type Mistake = Readonly<{
   http: (http: Http) => Http
   disk: (disk: Disk) => Disk
   storage: (storage: Storage, clock: Clock) => Storage
-  membership: (membership: NodeMembership) => Readonly<{ work: WorkShare; table: NodeMembership['table'] }>
+  work: (work: WorkShare) => WorkShare
   sockets: (sockets: Sockets) => Sockets
 }>
 
@@ -25,7 +24,7 @@ export const honest: Mistake = {
   http: (http) => http,
   disk: (disk) => disk,
   storage: (storage) => storage,
-  membership: (membership) => membership,
+  work: (work) => work,
   sockets: (sockets) => sockets,
 }
 
@@ -132,10 +131,7 @@ export const mistakes = {
   },
   'every node does all the work': {
     ...honest,
-    membership: ({ table, work }) => ({
-      table,
-      work: { slotOf: (key) => work.slotOf(key), isOwn: () => true, onChange: (handler) => work.onChange(handler) },
-    }),
+    work: (work) => ({ slotOf: (key) => work.slotOf(key), isOwn: () => true, onChange: (handler) => work.onChange(handler) }),
   },
   'rules do not make up for slots that have passed': {
     ...honest,

@@ -90,6 +90,13 @@ it('sends an alert again while its group is late, but not while its rule is brok
   expect(await first.run(5, () => first.group.sendExpiring())).toEqual([])
 })
 
+it('lets an alert fire that it has found as a pending one, when it learns late that it was sent', async () => {
+  const { second, fired } = await hive()
+  expect(await second.run(1)).toEqual([])
+  second.takeOver()
+  expect(await second.run(1)).toMatchObject([{ state: 'firing', firedAtMs: fired.firedAtMs }])
+})
+
 it('divides many alerts into messages that NATS accepts', () => {
   const clock = simulatedClock(1.7e12)
   const messages = []

@@ -68,7 +68,10 @@ function hive({
     look: async (shards) => look(1, shards),
   }
   const peers = {
-    ask: async (node, request) => (request.kind === 'look' ? look(node, request.shards) : ask(node, request.operation, request)),
+    ask: async (node, request) => {
+      if (request.kind === 'ping') return world.unreached.has(node) ? new Promise(() => {}) : 0
+      return request.kind === 'look' ? look(node, request.shards) : ask(node, request.operation, request)
+    },
   }
   const holders = new HiveHolders({ membership, own, peers, clock })
   const query = async (gaps) => {
@@ -129,6 +132,19 @@ it('answers without a lost shard where the caller takes gaps, and does not ask f
   const later = gapsOf()
   expect(await query(later)).toBe('0 of 1, 1 of 2, 2 of 3')
   expect(later.isEmpty).toBe(true)
+})
+
+it('does not wait for the nodes of a lost shard again, until one of them answers a ping', async () => {
+  const { query, asked, world, clock } = hive({ dead: [2, 3] })
+  await query(gapsOf())
+  await clock.advance(60_000)
+  asked.length = 0
+  expect(await query(gapsOf())).toBe('0 of 1, 2 of 1')
+  expect(asked).toEqual(['1:0,2'])
+  // it is still silent on the servers
+  world.unreached.delete(2)
+  await clock.advance(5_000)
+  expect(await query(gapsOf())).toBe('0 of 1, 1 of 2, 2 of 1')
 })
 
 const partial = [table.rows[0], { ready: [2], learning: [], partial: [3] }, table.rows[2]]

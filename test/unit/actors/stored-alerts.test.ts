@@ -1,0 +1,90 @@
+// The firing alerts are stored on the servers while a node is away, for that node.
+import { expect, it } from 'vitest'
+import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
+import { StoredAlerts } from '../../../actors/rule-group/stored-alerts.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+
+const alert = (name, state = 'firing', annotations = []) => ({ state, labels: ['i', name], annotations, value: NaN, validUntilMs: 2e12 })
+const namesOf = (alerts) => alerts.map(({ labels }) => labels[1])
+
+/** Node 1 runs. No node hears the news of another. */
+function hive() {
+  const clock = simulatedClock(1.7e12)
+  const world = { away: new Set(), stored: null, writes: 0, isFull: false }
+  const value = {
+    read: async () => world.stored,
+    async write(bytes, expected) {
+      if (world.isFull) throw new PromhiveError('UNAVAILABLE', 'no room')
+      if (expected !== (world.stored?.version ?? 0)) return null
+      world.stored = { value: bytes.slice(), version: ++world.writes }
+      return world.writes
+    },
+  }
+  const table = { nodes: [1, 2].map((number) => ({ number, state: 'member' })) }
+  const start = async (number) => {
+    const startMs = clock.monotonicMs()
+    const firing = new FiringAlerts({ subscribe: () => () => {}, publish: () => {} }, clock)
+    const membership = {
+      number,
+      table,
+      isCutOff: false,
+      isAlive: (node) => !world.away.has(node),
+      get hearingMs() {
+        return clock.monotonicMs() - startMs
+      },
+    }
+    new StoredAlerts({ firing, value, membership, clock })
+    await clock.advance(10)
+    return firing
+  }
+  return { clock, world, start }
+}
+
+it('writes nothing while all nodes are there', async () => {
+  const { clock, world, start } = hive()
+  ;(await start(1)).tell('r', [alert('a')])
+  await clock.advance(60_000)
+  expect(world.writes).toBe(0)
+})
+
+it('a node that returns learns which alerts fire, also if the servers had no room at first', async () => {
+  const { clock, world, start } = hive()
+  const first = await start(1)
+  first.tell('r', [alert('a'), alert('b')])
+  world.away.add(2)
+  await clock.advance(2_000)
+  world.isFull = true
+  first.tell('r', [alert('a', 'inactive'), alert('c')])
+  await clock.advance(2_000)
+  world.isFull = false
+  await clock.advance(60_000)
+  expect(world.writes).toBe(2)
+  expect(namesOf((await start(2)).of('r'))).toEqual(['b', 'c'])
+})
+
+it('removes the alerts when all nodes are back, so that nobody reads outdated ones', async () => {
+  const { clock, world, start } = hive()
+  world.away.add(2)
+  ;(await start(1)).tell('r', [alert('a')])
+  await clock.advance(2_000)
+  world.away.clear()
+  await clock.advance(12_000)
+  expect((await start(2)).of('r')).toEqual([])
+})
+
+it('stores no more than NATS accepts, and prefers rules with few alerts', async () => {
+  const { clock, world, start } = hive()
+  world.away.add(2)
+  const first = await start(1)
+  first.tell(
+    'flood',
+    Array.from({ length: 1_000 }, (_, i) => alert(`${i}`, 'firing', ['summary', '€'.repeat(2_000)])),
+  )
+  first.tell('r', [alert('a')])
+  await clock.advance(2_000)
+  expect(world.stored.value.length).toBeLessThan(1e6)
+  const second = await start(2)
+  expect(namesOf(second.of('r'))).toEqual(['a'])
+  expect(second.of('flood').length).toBeGreaterThan(100)
+})
