@@ -1,5 +1,5 @@
-// While a node of the hive is away, it misses the news of firing alerts (firing-alerts.ts). So one node stores them on the NATS servers meanwhile, and a node
-// that returns reads them. It can then continue these alerts even if all nodes that have sent them are gone, together with the series ALERTS.
+// A node forgets the firing alerts (firing-alerts.ts) when it ends, and misses the news while it is away. So one node stores them on the NATS servers, and a
+// node that returns reads them. It can then continue these alerts even if all other nodes are gone, together with the series ALERTS.
 import type { VersionedValue } from '../../cluster/ports.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -15,17 +15,15 @@ export type StoredAlertsParts = Readonly<{
 }>
 
 const lookEveryMs = 1_000
-/** How long the alerts stay stored after the last node has returned, so that this node has time to read them. */
-const lingerMs = 10_000
+/** Many alerts are stored less often. */
+const bytesPerMsMax = 100
 
 export class StoredAlerts {
   readonly #parts: StoredAlertsParts
   #readMs = -Infinity
-  /** When some node was last away. */
-  #awayMs = -Infinity
-  #version = 0
-  /** What the servers have: no alerts, those after this number of changes, or something that another node wrote. */
-  #stored: 'none' | number | 'unknown' = 'unknown'
+  /** What the servers have; null if another node may have written since. `changes`: the count of the news that it contains. */
+  #stored: Readonly<{ version: number; isEmpty: boolean; changes?: number }> | null = null
+  #pausedUntilMs = -Infinity
   #timer: Timer | null = null
   #stopped = false
 
@@ -40,12 +38,16 @@ export class StoredAlerts {
   }
 
   async #look(): Promise<void> {
-    const { membership, clock } = this.#parts
+    const { membership, firing, clock } = this.#parts
+    const nowMs = clock.monotonicMs()
     try {
-      if (!membership.isCutOff) {
-        if (this.#readMs < clock.monotonicMs() - membership.hearingMs - 1) await this.#read()
-        await this.#write()
+      // a node that has had contact since its last read has heard of everything that is stored
+      if (!membership.isCutOff && nowMs - this.#readMs > membership.hearingMs + 1) {
+        firing.recall(await this.#read())
+        this.#readMs = nowMs
       }
+      if (!this.#isWriter) this.#stored = null
+      else if (nowMs >= this.#pausedUntilMs) await this.#write()
     } catch (thrown) {
       // the servers are away or full, which the writers of samples report: the next look tries again
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -53,33 +55,33 @@ export class StoredAlerts {
     if (!this.#stopped) this.#timer = clock.after(lookEveryMs, () => void this.#look())
   }
 
-  async #read(): Promise<void> {
-    const { value, firing, clock } = this.#parts
-    const startMs = clock.monotonicMs()
-    const found = await value.read()
-    this.#readMs = startMs
-    this.#version = found?.version ?? 0
-    const rules = found === null ? [] : (decodePeerMessage(found.value) as RuleAlerts[])
-    this.#stored = rules.length === 0 ? 'none' : 'unknown'
-    if (!this.#stopped) firing.recall(rules)
+  /** The living node with the lowest number writes. */
+  get #isWriter(): boolean {
+    const { membership } = this.#parts
+    const first = membership.table.nodes.find(({ number, state }) => state !== 'left' && membership.isAlive(number))
+    return !this.#stopped && !membership.isCutOff && first?.number === membership.number
   }
 
-  /** The living node with the lowest number writes. A hive whose nodes are all there writes nothing. */
+  async #read(): Promise<RuleAlerts[]> {
+    const found = await this.#parts.value.read()
+    const rules = found === null ? [] : (decodePeerMessage(found.value) as RuleAlerts[])
+    this.#stored = { version: found?.version ?? 0, isEmpty: rules.length === 0 }
+    return rules
+  }
+
   async #write(): Promise<void> {
-    const { value, firing, membership, clock } = this.#parts
-    const nodes = membership.table.nodes.filter(({ state }) => state !== 'left').map(({ number }) => number)
-    const living = nodes.filter((node) => node === membership.number || membership.isAlive(node))
-    // after a start, the others count as alive for some seconds
-    if (living.length < nodes.length || (this.#stored === 'unknown' && membership.hearingMs < lingerMs)) this.#awayMs = clock.monotonicMs()
-    if (living[0] !== membership.number || this.#stopped) return
-    const isNeeded = clock.monotonicMs() - this.#awayMs < lingerMs
-    if (this.#stored === (isNeeded ? firing.changes : 'none')) return
-    const rules = isNeeded ? firing.all() : []
-    if (rules.length === 0 && this.#stored === 'none') return
-    const wanted = rules.length === 0 ? 'none' : firing.changes
-    this.#stored = 'unknown'
-    const version = await value.write(encodePeerMessage(rules), this.#version)
-    if (version !== null) this.#stored = wanted
-    this.#version = version ?? (await value.read())?.version ?? 0
+    const { value, firing, clock } = this.#parts
+    if (this.#stored === null) await this.#read()
+    const stored = this.#stored!
+    const { changes } = firing
+    if (stored.changes === changes) return
+    const rules = firing.all()
+    const isEmpty = rules.length === 0
+    if (isEmpty && stored.isEmpty) return void (this.#stored = { ...stored, changes })
+    const bytes = encodePeerMessage(rules)
+    this.#pausedUntilMs = clock.monotonicMs() + bytes.length / bytesPerMsMax
+    this.#stored = null
+    const version = await value.write(bytes, stored.version)
+    if (version !== null) this.#stored = { version, isEmpty, changes }
   }
 }

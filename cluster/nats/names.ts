@@ -2,7 +2,7 @@
 //   promhive.<hive>.log.<shard>      records of a shard, kept by the stream promhive-<hive>-log-<shard>
 //   promhive.<hive>.table            the table, kept by the stream promhive-<hive>-table
 //   promhive.<hive>.sent.<shard>     progress of remote write in a shard, kept by the stream promhive-<hive>-sent
-//   promhive.<hive>.sent.alerts      alerts that fire while a node is away, kept by the same stream
+//   promhive.<hive>.sent.alerts      alerts that fire, kept by the same stream
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          answers to them      promhive.<hive>.inbox.…  answers of the servers
 import { PromhiveError } from '../../src/base/errors.ts'

@@ -237,6 +237,32 @@ const found: Readonly<
       { kind: 'node stands still', who: 'a', other: 'c', shard: 0, degree: 0.9846976161972594, atMs: 113_611, forMs: 93_481 },
     ],
   },
+  'all nodes crashed, and the first one that came back knew of no alert': {
+    seed: 10801295,
+    hasAbsences: true,
+    faults: [
+      {
+        kind: 'node is cut off together with its NATS server',
+        who: 'c',
+        other: 'a',
+        shard: 0,
+        degree: 0.37245955064340197,
+        atMs: 112_296,
+        forMs: 25_596,
+      },
+      { kind: 'node crashes', who: 'a', other: 'c', shard: 1, degree: 0.6283106686892527, atMs: 112_806, forMs: 78_738 },
+      {
+        kind: 'more nodes crash than there are copies',
+        who: 'c',
+        other: 'b',
+        shard: 1,
+        degree: 0.0889568170128614,
+        atMs: 114_352,
+        forMs: 7_375,
+      },
+      { kind: 'node is cut off from everyone', who: 'b', other: 'a', shard: 0, degree: 0.9395906603458141, atMs: 116_673, forMs: 4_441 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

@@ -1,4 +1,4 @@
-// The firing alerts are stored on the servers while a node is away, for that node.
+// The firing alerts are stored on the servers, for nodes that return.
 import { expect, it } from 'vitest'
 import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
 import { StoredAlerts } from '../../../actors/rule-group/stored-alerts.ts'
@@ -41,9 +41,9 @@ function hive() {
   return { clock, world, start }
 }
 
-it('writes nothing while all nodes are there', async () => {
+it('writes nothing while no alert fires', async () => {
   const { clock, world, start } = hive()
-  ;(await start(1)).tell('r', [alert('a')])
+  ;(await start(1)).tell('r', [alert('a', 'inactive')])
   await clock.advance(60_000)
   expect(world.writes).toBe(0)
 })
@@ -52,7 +52,6 @@ it('a node that returns learns which alerts fire, also if the servers had no roo
   const { clock, world, start } = hive()
   const first = await start(1)
   first.tell('r', [alert('a'), alert('b')])
-  world.away.add(2)
   await clock.advance(2_000)
   world.isFull = true
   first.tell('r', [alert('a', 'inactive'), alert('c')])
@@ -63,19 +62,20 @@ it('a node that returns learns which alerts fire, also if the servers had no roo
   expect(namesOf((await start(2)).of('r'))).toEqual(['b', 'c'])
 })
 
-it('removes the alerts when all nodes are back, so that nobody reads outdated ones', async () => {
+it('the next node writes when the first one is away, and removes an alert that has ended', async () => {
   const { clock, world, start } = hive()
-  world.away.add(2)
   ;(await start(1)).tell('r', [alert('a')])
   await clock.advance(2_000)
-  world.away.clear()
-  await clock.advance(12_000)
-  expect((await start(2)).of('r')).toEqual([])
+  ;(await start(2)).tell('r', [alert('a', 'inactive')])
+  await clock.advance(2_000)
+  expect(world.writes).toBe(1)
+  world.away.add(1)
+  await clock.advance(2_000)
+  expect((await start(3)).of('r')).toEqual([])
 })
 
-it('stores no more than NATS accepts, and prefers rules with few alerts', async () => {
+it('stores no more than NATS accepts, does so less often, and prefers rules with few alerts', async () => {
   const { clock, world, start } = hive()
-  world.away.add(2)
   const first = await start(1)
   first.tell(
     'flood',
@@ -87,4 +87,9 @@ it('stores no more than NATS accepts, and prefers rules with few alerts', async 
   const second = await start(2)
   expect(namesOf(second.of('r'))).toEqual(['a'])
   expect(second.of('flood').length).toBeGreaterThan(100)
+  first.tell('r', [alert('b')])
+  await clock.advance(5_000)
+  expect(world.writes).toBe(1)
+  await clock.advance(5_000)
+  expect(world.writes).toBe(2)
 })
