@@ -59,7 +59,8 @@ export async function join(options: MembershipOptions, parts: MembershipParts): 
   if (known !== null && found !== null && found.hive !== known.hive)
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory`,
+      `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
+        'If a new node has founded that hive, see "A new node on empty servers" in docs/hive.md',
     )
   // a member continues as if the servers were unavailable, until it is known that the hive does not use other servers
   if (found === null && known !== null && copy.table !== null) return { number: known.number, copy }

@@ -263,6 +263,24 @@ const found: Readonly<
       { kind: 'node is cut off from everyone', who: 'b', other: 'a', shard: 0, degree: 0.9395906603458141, atMs: 116_673, forMs: 4_441 },
     ],
   },
+  'a new node founded its own hive on empty servers, which kept the members out': {
+    seed: 10904690,
+    hasAbsences: true,
+    faults: [
+      { kind: 'node crashes', who: 'b', other: 'c', shard: 2, degree: 0.5667593109010138, atMs: 18_522, forMs: 31_910 },
+      { kind: 'NATS loses its storage', who: 'a', other: 'b', shard: 0, degree: 0.6549687401934567, atMs: 32_194, forMs: 4_840 },
+      {
+        kind: 'more nodes crash than there are copies',
+        who: 'a',
+        other: 'c',
+        shard: 2,
+        degree: 0.39946981942965853,
+        atMs: 42_280,
+        forMs: 27_916,
+      },
+      { kind: 'a node joins', who: 'a', other: 'b', shard: 2, degree: 0.5254827466403632, atMs: 44_481, forMs: 7_513 },
+    ],
+  },
   'an alert expired while the node that took it over waited for samples': {
     seed: 380,
     hasAbsences: true,

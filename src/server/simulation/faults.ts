@@ -150,7 +150,7 @@ const kinds = {
   'a node joins': (world) => {
     // If the nodes are moving to other servers, a new node uses these, and an existing one moves too
     if (world.machine(joiner) === null && world.nodes.some(({ name }) => world.nats.hasMoved(name))) world.nats.move(joiner)
-    world.startNode(joiner)
+    world.addNode(joiner)
     return () => {}
   },
   'a node is drained': (world, { who }) => {

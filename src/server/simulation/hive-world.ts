@@ -57,6 +57,7 @@ export type HiveWorldOptions = Readonly<{
   ) => Promise<HistoryQueries>
 }>
 
+const foundAgainMs = 5_000
 const startAgainMs = 2_000
 /** A node that takes longer to shut down is killed. */
 const endMsMax = 10_000
@@ -84,6 +85,9 @@ export class HiveWorld {
   /** Samples that are older than others by more than this are refused. */
   readonly oldestMs: number
   readonly #mistake: Mistake
+  readonly #added = new Set<string>()
+  /** The identity of the hive that the first node has founded. */
+  #hive: string | undefined
 
   constructor(rng: Rng, options: HiveWorldOptions) {
     this.#rng = rng
@@ -143,6 +147,11 @@ export class HiveWorld {
   /** Starts a node on this machine, and keeps it running. */
   startNode(name: string): void {
     this.#start(this.#nodes, name, (place) => this.#openNode(place))
+  }
+  /** Starts a node that is meant to join the hive. */
+  addNode(name: string): void {
+    this.#added.add(name)
+    this.startNode(name)
   }
   startAlertmanager(host: string): void {
     this.#start(this.#alertmanagers, host, (place) => this.#openAlertmanager(place))
@@ -215,6 +224,20 @@ export class HiveWorld {
     )
   }
 
+  /**
+   * With an empty disk, empty servers and no member in reach, a new node cannot know of the hive, and founds its own. This does what the manual tells an
+   * operator: it stops the node, empties the servers and the node's disk, and starts it again when a member runs.
+   */
+  async #undoFounding(name: string): Promise<void> {
+    this.say(`---- ${name} has founded a hive of its own, which is removed`)
+    this.crash(name)
+    this.#nodes.delete(name)
+    this.nats.loseAll()
+    do await this.clock.sleep(foundAgainMs)
+    while (this.nodes.length === 0)
+    this.startNode(name)
+  }
+
   #logger(name: string, machine: Machine): Logger {
     const say =
       (level: string) =>
@@ -253,6 +276,11 @@ export class HiveWorld {
       },
       parts,
     )
+    this.#hive ??= membership.table.hive
+    if (this.#added.has(name) && membership.table.hive !== this.#hive) {
+      void this.#undoFounding(name)
+      throw new Error('simulated: the node is stopped')
+    }
     const member = new MemberStorage({ ...parts, membership, dataDirectory: '/data' })
     unserve = this.network.serve(name, ({ headers, body }) =>
       machine.arrive(
