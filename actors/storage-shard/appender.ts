@@ -46,7 +46,7 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal?: () => string | null
-  /** Age up to which no shard refuses a sample as too old. If no whole copy reports on an older one, its append fails. Default: any age. */
+  /** No shard refuses a sample of this age or less as too old. An append with an older sample fails unless a whole copy reports what became of it. Default: any age. */
   safeAgeMs?: number
   /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
   forgetMs?: number

@@ -8,6 +8,7 @@ import { alertmanagers, hosts } from '../../src/server/simulation/configuration.
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
+import { runningHive } from '../support/running-hive.ts'
 
 const names = ['a', 'b', 'c']
 const apart = (world, name, isCut) => names.forEach((other) => world.network.partition(other, name, isCut))
@@ -18,14 +19,7 @@ const troubles = {
 }
 
 it.each(Object.keys(troubles))('no answer lacks a kept sample silently after each node %s', { timeout: 120_000 }, async (trouble) => {
-  const rng = seededRng(7)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
-  calm(world)
-  const workload = new Workload(world, rng.fork(), [])
-  for (const name of names) {
-    world.startNode(name)
-    await world.clock.advance(2_000)
-  }
+  const { world, workload } = await runningHive(7, names, 2_400_000)
   await world.clock.advance(20_000)
   world.nats.away(true)
   await world.clock.advance(20_000)

@@ -5,9 +5,9 @@ import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
 
 /** Starts the nodes two seconds apart. */
-export async function runningHive(seed: number, names: readonly string[]) {
+export async function runningHive(seed: number, names: readonly string[], chunkRangeMs = 240_000) {
   const rng = seededRng(seed)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 240_000 })
+  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs })
   calm(world)
   const workload = new Workload(world, rng.fork(), [])
   for (const name of names) {
