@@ -45,6 +45,9 @@ function load(url) {
   const made = { exports: {} }
   loaded.set(url, made)
   script.runInThisContext()(made.exports, requireFrom(url), made, path)
+  // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks them up for every call, even in
+  // a loop over samples. An object that has been used as a prototype gets a fixed shape again, so that V8 can inline the calls
+  Object.create(made.exports)
   return made.exports
 }
 

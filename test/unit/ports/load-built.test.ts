@@ -79,6 +79,14 @@ it.each([
   expect(run('never')).toBe(answer)
 })
 
+it('leaves hundreds of exports in a shape that V8 need not look up for every call', () => {
+  const getters = 'for(let i=0;i<300;i++)Object.defineProperty(exports,"e"+i,{enumerable:true,get:()=>i})'
+  writeFileSync(join(directory, 'many.cjs'), built(getters))
+  const used = 'let sum=0;for(let i=0;i<100;i++)sum+=many.e200'
+  writeFileSync(file, built(`const many=require('./many.cjs');exports.answer=()=>{${used};return sum+' '+%HasFastProperties(many)}`))
+  expect(run('never', ['--allow-natives-syntax'])).toBe('20000 true')
+})
+
 it('does not take the code of another source, though it is as long', () => {
   run()
   const kept = readFileSync(code)
