@@ -2,6 +2,7 @@
 // servers; if several nodes change the table at the same time, each change is applied to the result of the previous one.
 //
 //   ‹data›/promhive/table.json   {check, table}
+import { sameBytes } from '../../src/base/byte-ranges.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -29,6 +30,8 @@ export class TableCopy {
   #version = 0
   /** The table in that value; undefined if it cannot be read, or the servers have not answered since this start. */
   #served: ClusterTable | null | undefined
+  /** The value that was decoded last. */
+  #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
   /** Only a member keeps the table: a directory that was refused by one hive may join another. */
   #isKept: boolean
@@ -94,7 +97,7 @@ export class TableCopy {
     this.#version = value?.version ?? 0
     // a table that cannot be read is not missing
     this.#served = undefined
-    this.#served = value === null ? null : decodeTable(value.value)
+    this.#served = value === null ? null : this.#decode(value.value)
     if (this.#served !== null) this.#adopt(this.#served)
     return this.isMissing ? null : this.#served
   }
@@ -152,7 +155,7 @@ export class TableCopy {
     this.#version = version
     this.#served = undefined
     try {
-      this.#served = decodeTable(value)
+      this.#served = this.#decode(value)
       this.#adopt(this.#served)
     } catch (thrown) {
       this.#parts.logger.error(
@@ -160,6 +163,12 @@ export class TableCopy {
         'The table of the hive cannot be read: this node continues with the previous one',
       )
     }
+  }
+
+  /** Members read the table every few seconds, and it has rarely changed. */
+  #decode(bytes: Uint8Array): ClusterTable {
+    if (this.#decoded === null || !sameBytes(this.#decoded.bytes, bytes)) this.#decoded = { bytes, table: decodeTable(bytes) }
+    return this.#decoded.table
   }
 
   #adopt(table: ClusterTable): void {
