@@ -408,7 +408,10 @@ export class Shard {
       if (i >= end) for (end = i + 1; end < length && refs[end] === ref;) end++
       let next = i
       if (order !== null) order.before(ref, time, (place) => this.#histogram(applying, place))
-      else if (!hasStarts && time >= minValidMs) next = head.appendRun(series, times, bits, i, end)
+      else if (!hasStarts && time >= minValidMs) {
+        const isOfScrape = end === i + 1 && end < length && times[end] === time
+        next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
+      }
       if (next > i) counts[counted.appended]! += next - i
       else if (!this.#float(applying, series, i, hasStarts)) {
         i++

@@ -14,6 +14,7 @@ import { cardinality } from '../../src/tsdb/head/cardinality.ts'
 import { labelNames, labelValues, seriesLabels, writeSeriesJson } from '../../src/tsdb/head/metadata.ts'
 import type { Head } from '../../src/tsdb/head/head.ts'
 import { selectSeries } from '../../src/tsdb/head/select.ts'
+import { endedSeries, openChunks, staleSeries } from '../../src/tsdb/head/series-counts.ts'
 import { chunksOf } from './worker-chunks.ts'
 import { mergedSource } from '../../src/tsdb/query/merged-source.ts'
 import { WrittenAnswer } from './worker-answer.ts'
@@ -276,7 +277,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         })),
         headBytes: head.chunks.chunkBytes,
         series: head.live,
-        staleSeries: head.endedSeries,
+        staleSeries: endedSeries(head),
         cutIsNear: [...shards.values()].some((shard) => shard.cutIsNear),
       }
       return { body: answer }
@@ -330,10 +331,10 @@ function status(state: WorkerState): WorkerStatus {
     series: head.live,
     seriesCreated: head.seriesCreated,
     seriesRemoved: head.seriesRemoved,
-    staleSeries: head.staleSeries,
+    staleSeries: staleSeries(head),
     histogramSeries: head.histogramSeries,
     histogramBuckets: head.histogramBuckets,
-    chunks: head.chunks.live + head.openChunks,
+    chunks: head.chunks.live + openChunks(head),
     chunksCreated: head.chunksCreated,
     chunksRemoved: head.chunksRemoved,
     minTime: Math.min(...Array.from(shards.values(), (shard) => shard.minTime)),

@@ -25,7 +25,7 @@ import { nextCapacity } from './columns.ts'
 import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'
 import { LabelPairs } from './label-pairs.ts'
-import { OpenFloats } from './open-floats.ts'
+import { OpenFloats, type RefSamples } from './open-floats.ts'
 import { OutOfOrder } from './out-of-order.ts'
 import { Postings } from './postings.ts'
 import { ReadViews } from './read-view.ts'
@@ -222,6 +222,21 @@ export class Head {
     const windowEndMs = (Math.floor(this.firstTimes[series]! / chunkRangeMs) + 1) * chunkRangeMs
     const next = this.#open.appendRun(series, times, bits, from, end, Math.min(windowEndMs, chunkTimeMax))
     if (next > from && times[next - 1]! > this.maxTime) this.maxTime = times[next - 1]!
+    return next
+  }
+
+  /** Does the same as `appendRun` for samples of one time and different series. @param seriesOf by ref: the series + 1, or 0. */
+  appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number): number {
+    const { samplesPerChunk, chunkRangeMs } = this.options
+    const time = samples.times[from]!
+    if (!(time < chunkTimeMax)) return from
+    const windowStartMs = Math.floor(time / chunkRangeMs) * chunkRangeMs
+    const next = this.#open.appendAcross(seriesOf, samples, from, {
+      firstTimes: this.firstTimes,
+      samplesMax: samplesPerChunk,
+      windowStartMs,
+    })
+    if (next > from && time > this.maxTime) this.maxTime = time
     return next
   }
 
@@ -468,13 +483,6 @@ export class Head {
     this.labelLists.grow(n)
   }
 
-  /** Number of series with an open chunk. */
-  get openChunks(): number {
-    let open = this.#histograms.size
-    for (let series = 0; series < this.count; series++) if (this.xor.counts[series]! > 0) open++
-    return open
-  }
-
   /** Number of series with an open histogram chunk; then the number of buckets in their newest samples. */
   get histogramSeries(): number {
     return this.#histograms.size
@@ -485,20 +493,7 @@ export class Head {
     return buckets
   }
 
-  /** Number of series whose newest sample is a staleness marker. */
-  get staleSeries(): number {
-    let stale = 0
-    for (let series = 0; series < this.count; series++) if (this.alive[series] === 1 && this.isStaleSeries(series)) stale++
-    return stale
-  }
-
-  /** Number of stale series that have neither refs nor late samples, so that they may be removed. */
-  get endedSeries(): number {
-    let ended = 0
-    for (let series = 0; series < this.count; series++) if (this.hasEnded(series)) ended++
-    return ended
-  }
-
+  /** Whether a series is stale and has neither refs nor late samples, so that it may be removed. */
   hasEnded(series: number): boolean {
     return this.alive[series] === 1 && this.holders[series] === 0 && this.isStaleSeries(series) && !this.outOfOrder.has(series)
   }

@@ -4,7 +4,7 @@ import { lengthen } from '../../base/grow-column.ts'
 import { highAt } from '../../model/staleness.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { decodeXor, lookAheadBytes } from '../chunks/xor.ts'
-import { appendXor, XorStates, xorSampleBytesMax } from '../chunks/xor-append.ts'
+import { appendXor, chunkTimeMax, XorStates, xorSampleBytesMax } from '../chunks/xor-append.ts'
 import { appendXorRun } from '../chunks/xor-run.ts'
 import { arenaBytesMax, ByteArena, classBytes } from './columns.ts'
 import { DecodedChunks } from './decoded-chunks.ts'
@@ -12,6 +12,11 @@ import { DecodedChunks } from './decoded-chunks.ts'
 /** Bits of a sample that repeats the previous delta and value, and of a second sample that repeats the value. */
 const steadySampleBits = 2
 const secondSampleBits = 49
+
+/** Floats in columns, whose series are named by a publisher's refs. */
+export type RefSamples = Readonly<{ refs: Uint32Array; times: Float64Array; bits: Uint32Array; length: number }>
+/** A chunk takes no further sample if it is full, or began before the window of that sample. */
+type ChunkBounds = Readonly<{ firstTimes: Float64Array; samplesMax: number; windowStartMs: number }>
 
 export class OpenFloats {
   readonly arena = new ByteArena()
@@ -69,6 +74,42 @@ export class OpenFloats {
       next = ~next
       this.#enlarge(series, sizeClass)
     }
+  }
+
+  /**
+   * Appends samples from `from` on as long as they are usual and have the time of the first, as those of a scrape do.
+   * @param seriesOf by ref: the series + 1, or 0. @returns the index of the first sample that was not appended.
+   */
+  appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number, bounds: ChunkBounds): number {
+    const { refs, times, bits, length } = samples
+    const { counts, positions, times: lastTimes, deltas, values } = this.xor
+    const { firstTimes, samplesMax, windowStartMs } = bounds
+    const { arena } = this
+    const addresses = this.#addresses
+    const classes = this.#classes
+    const time = times[from]!
+    let i = from
+    for (; i < length && times[i] === time; i++) {
+      const series = (seriesOf[refs[i]!] ?? 0) - 1
+      if (series < 0) break
+      const count = counts[series]!
+      if (count < 2 || count >= samplesMax || firstTimes[series]! < windowStartMs) break
+      const position = positions[series]! + steadySampleBits
+      const isSame = values[series * 2] === bits[i * 2 + 1] && values[series * 2 + 1] === bits[i * 2]
+      if (!isSame || time - lastTimes[series]! !== deltas[series] || position > classBytes(classes[series]!) * 8) {
+        if (this.appendRun(series, times, bits, i, i + 1, chunkTimeMax) === i) break
+        continue
+      }
+      // Most series have the same value in every scrape. The bits of such a sample are zeros, as are those behind a chunk, so only the count is written
+      const page = arena.page(addresses[series]!)
+      const base = arena.offset(addresses[series]!)
+      page[base] = (count + 1) >>> 8
+      page[base + 1] = count + 1
+      counts[series] = count + 1
+      positions[series] = position
+      lastTimes[series] = time
+    }
+    return i
   }
 
   #enlarge(series: number, sizeClass: number): void {

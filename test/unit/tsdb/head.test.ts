@@ -120,6 +120,53 @@ describe('head', () => {
     expect(runs.memory).toEqual(one.memory)
   })
 
+  it('samples of scrapes give the same chunks and outcomes as single samples', () => {
+    const [one, across] = [newHead(), newHead()]
+    const rng = seededRng(6)
+    const odd = [staleNaN, NaN, Infinity, -0, 0, 1, 2 ** -1074]
+    const kinds: ((value: number) => number)[] = [
+      (value) => value,
+      (value) => value + rng.below(100),
+      (value) => (rng.chance(0.95) ? value : rng.next()),
+      (value) => (rng.chance(0.9) ? value : odd[rng.below(odd.length)]!),
+    ]
+    const values = Array.from({ length: 12 }, () => 1)
+    const seriesByRef = Uint32Array.from(values, (_, ref) => {
+      seriesOf(one, ['ref', String(ref)])
+      return seriesOf(across, ['ref', String(ref)]) + 1
+    })
+    let taken = 0
+    for (let scrape = 0; scrape < 1500; scrape++) {
+      const columns = new SampleColumns()
+      const listed: number[] = []
+      // a few scrapes are late, a few series are missing, listed twice, or older than their last sample; the last ref is not announced
+      const time = -9_000_000 + scrape * 15_000 + (rng.chance(0.02) ? rng.below(12_000) : 0)
+      for (let ref = 0; ref <= values.length; ref++) {
+        if (ref < values.length) values[ref] = kinds[ref % kinds.length]!(values[ref]!)
+        for (let times = rng.chance(0.99) ? 1 : 2 * rng.below(2); times > 0; times--) {
+          listed.push(ref)
+          columns.push(rng.chance(0.995) ? time : time - 30_000, values[ref] ?? 1)
+        }
+      }
+      const { times, bits, length } = columns
+      const refs = Uint32Array.from(listed)
+      for (let i = 0; i < length;) {
+        const reached = across.appendAcross(seriesByRef, { refs, times, bits, length }, i)
+        taken += reached - i
+        for (; i < reached; i++) expect(one.append(seriesByRef[refs[i]!]! - 1, times, bits, i, true)).toBe(outcome.appended)
+        const series = (seriesByRef[refs[i]!] ?? 0) - 1
+        if (series >= 0) expect(across.append(series, times, bits, i, true)).toBe(one.append(series, times, bits, i, true))
+        i++
+      }
+      // as when a block is cut
+      if (scrape % 311 === 0) for (const head of [one, across]) head.closeChunk(0)
+      const state = (head: Head) => values.map((_, series) => `${head.openChunk(series).join()} ${head.marked[series]}`)
+      expect([across.maxTime, ...state(across)]).toEqual([one.maxTime, ...state(one)])
+    }
+    expect(taken).toBeGreaterThan(1500 * values.length * 0.8)
+    expect([across.chunksCreated, across.memory]).toEqual([one.chunksCreated, one.memory])
+  })
+
   it('the newest sample of a range is the last of all in it, by bits', () => {
     const head = newHead()
     const model = fill(head, 3, 30, 400)
