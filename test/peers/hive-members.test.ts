@@ -12,6 +12,8 @@ import { temporaryDirectory, until } from '../support/processes.ts'
 describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' : ` (${natsMissing})`}`, () => {
   let nats
   const open = []
+  const warnings = []
+  const logger = { ...silentLogger, warn: (_, message) => void warnings.push(message) }
   const directory = temporaryDirectory()
   beforeAll(async () => void (nats = await startNats()))
   afterEach(async () => void (await Promise.all(open.splice(0).map((hive) => hive.close()))))
@@ -20,7 +22,7 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
     directory.remove()
   })
   const join = async (name, ...more) => {
-    const argv = [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, '--web.listen-address=127.0.0.1:9091', ...more]
+    const argv = [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, ...more, '--web.listen-address=127.0.0.1:9091']
     const { flags } = parseServeFlags(argv, { program: 'promhive serve', version: '' })
     const options = {
       flags,
@@ -30,7 +32,7 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
       shards: null,
       setDataAside: null,
     }
-    const hive = await joinHive(options, { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger: silentLogger })
+    const hive = await joinHive(options, { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger })
     open.push(hive)
     return hive
   }
@@ -55,5 +57,14 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
     await expect(join('a', '--cluster.hive=other')).rejects.toThrow(/belongs to hive/)
     await expect(join('c', '--cluster.shards=12')).rejects.toThrow('cannot use --cluster.shards=12: it must be a power of two up to 256')
     await expect(join('c', '--cluster.nats-credentials=/nowhere')).rejects.toThrow('cannot read NATS credentials from /nowhere')
+  })
+
+  it('warn of port 0, which the others cannot reach', async () => {
+    const aboutPort = () => warnings.filter((message) => message.includes('--web.listen-address has port 0'))
+    await join('fixed', '--cluster.hive=fixed')
+    await join('named', '--cluster.hive=named', '--web.listen-address=127.0.0.1:0', '--cluster.address=http://127.0.0.1:1')
+    expect(aboutPort()).toEqual([])
+    await join('any', '--cluster.hive=any', '--web.listen-address=127.0.0.1:0')
+    expect(aboutPort()).toHaveLength(1)
   })
 })

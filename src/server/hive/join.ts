@@ -49,6 +49,9 @@ export async function joinHive(options: JoinOptions, parts: JoinParts): Promise<
   const directory = `${dataDirectory}/promhive`
   const { servers, tls, credentials } = parseNatsAddresses(flags['cluster.nats'])
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
+  // not refused, because a hive of one node works that way
+  if (Number(port) === 0 && flags['cluster.address'] === '')
+    logger.warn({}, 'Other nodes cannot reach this one, because --web.listen-address has port 0: give it a fixed port')
   const name = flags['cluster.name'] || `${hostname()}:${port}`
   const [ca, cert, key] = [flags['cluster.nats-ca'], flags['cluster.nats-cert'], flags['cluster.nats-key']]
   const nats = await openNatsHive(
