@@ -23,6 +23,8 @@ export type Beat = Readonly<{
   firsts?: readonly number[]
   /** Revision of this node's table. Older versions do not say. */
   revision?: number
+  /** For how long the node has been shutting down, and has done none of its work. */
+  idleMs?: number
   wallMs: number
 }>
 /** `sinceMs`: the first of the beats that have come without a gap. */
@@ -119,9 +121,15 @@ export class Liveness {
     return skewsMs.length > 1 && (leastMs > clockOffMs || mostMs < -clockOffMs) && mostMs - leastMs < clockOffMs
   }
 
-  /** Wall time, by this node's clock, at which a node sent its last beat; the beat may have arrived much later. */
+  /** Wall time, by this node's clock, at which a node was last known to work; its beat may have arrived much later. */
   lastSignMs(node: number): number {
-    return (this.#heard.get(node)?.beat.wallMs ?? -Infinity) - this.skewMs(node)
+    const beat = this.#heard.get(node)?.beat
+    return beat === undefined ? -Infinity : beat.wallMs - (beat.idleMs ?? 0) - this.skewMs(node)
+  }
+
+  /** For how long a node has shown no sign of work: it is silent, or shuts down. */
+  idleMs(node: number): number {
+    return node === this.#own ? 0 : this.silenceMs(node) + (this.#heard.get(node)?.beat.idleMs ?? 0)
   }
 
   /** Milliseconds a node has been silent while this one listened. */

@@ -50,6 +50,8 @@ export interface Membership {
   weighBy?(weights: () => readonly number[]): void
   /** Sets the function that names the jobs of which this node does not know all targets. */
   unseenBy?(jobs: () => readonly string[]): void
+  /** Called when this node ends its scrapes and rules for good, so that others need not wait until the whole shutdown is over. */
+  endWork?(): void
   /** False once a node has been silent for some seconds. While this node itself is cut off, the answers stay as they were. */
   isAlive(node: number): boolean
   /** For how many ms a node has been silent. */

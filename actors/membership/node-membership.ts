@@ -48,6 +48,8 @@ export class NodeMembership implements Membership {
   /** The shards of which this node is the first one. */
   #firsts: readonly number[] = []
   #configuration = ''
+  /** When this node ended its work, by the monotonic clock; null while it works. */
+  #endedMs: number | null = null
   #timer: Timer | null = null
   readonly #reachedBy: () => ReachedBy
   #telling = false
@@ -174,6 +176,10 @@ export class NodeMembership implements Membership {
     this.#unseen = jobs
   }
 
+  endWork(): void {
+    this.#endedMs ??= this.#parts.clock.monotonicMs()
+  }
+
   /** Hash of the configuration under which a node shares work; '' if it does not, undefined if no beat has arrived yet. */
   configurationOf(node: number): string | undefined {
     return node === this.number ? this.#shared : this.#liveness.configurationOf(node)
@@ -281,6 +287,7 @@ export class NodeMembership implements Membership {
       number: this.number,
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
+      ...(this.#endedMs !== null && { idleMs: this.#parts.clock.monotonicMs() - this.#endedMs }),
       firsts: this.#firsts,
       revision: this.table.revision,
       wallMs: this.#parts.clock.nowMs(),
@@ -318,14 +325,16 @@ export class NodeMembership implements Membership {
     if (this.#there() !== this.#alive) this.#changed()
   }
 
-  /** All living nodes with their configurations and undiscovered jobs, as a text to compare. */
+  /** All living nodes, whether they work, their configurations and undiscovered jobs, as a text to compare. */
   #there(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(
-        ({ number }) => `${number}:${this.#unreached.has(number)}:${this.configurationOf(number)}:${this.#unseenOf(number).join('\xff')}`,
-      )
+      .map(({ number }) => `${number}:${this.#works(number)}:${this.configurationOf(number)}:${this.#unseenOf(number).join('\xff')}`)
       .join()
+  }
+
+  #works(node: number): boolean {
+    return !this.#unreached.has(node) && this.#liveness.idleMs(node) <= silentMs
   }
 
   #changed(): void {
@@ -339,19 +348,19 @@ export class NodeMembership implements Membership {
     const sharing = table.nodes.filter(
       ({ number, state }) =>
         state !== 'left' &&
-        !this.#unreached.has(number) &&
-        (number === this.number ? !isOff : this.isAlive(number) && this.#liveness.configurationOf(number) === this.#configuration),
+        this.#works(number) &&
+        (number === this.number ? !isOff : this.#liveness.configurationOf(number) === this.#configuration),
     )
     this.work.update(
       table.work,
       sharing.map(({ number }) => number),
       (node) => {
-        const silenceMs = node === 0 ? 0 : this.silenceMs(node)
-        if (silenceMs <= 2 * beatEveryMs || silenceMs >= lostMs) return Infinity
+        const idleMs = node === 0 ? 0 : this.#liveness.idleMs(node)
+        if (idleMs <= 2 * beatEveryMs || idleMs >= lostMs) return Infinity
         const nowMs = this.#parts.clock.nowMs()
         // the silent node may have ended while this one was suspended and received nothing
         const lastSignMs = this.#liveness.lastSignMs(node)
-        return Math.min(nowMs - silenceMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
+        return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
       },
     )
     this.#tellUnseen(sharing.map(({ number }) => number))

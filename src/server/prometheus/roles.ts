@@ -105,6 +105,7 @@ export class Roles {
   readonly discoveryPorts: Omit<DiscoveryPorts, 'trouble'>
   readonly #remoteRead: RemoteRead
   readonly #pauses: Pauses
+  readonly #membership: Membership | null
   #loaded: Loaded
 
   /** @param loaded the configuration that will be applied first. */
@@ -178,6 +179,7 @@ export class Roles {
     const { hive } = ports
     const pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#pauses = pauses
+    this.#membership = hive?.membership ?? null
     const share = { pauses, ...(hive !== null && { share: hive.work ?? hive.membership.work }) }
     const firing = hive === null ? null : new FiringAlerts(hive.bus, clock)
     this.#storedAlerts =
@@ -369,6 +371,7 @@ export class Roles {
   }
 
   async stop(): Promise<void> {
+    this.#membership?.endWork?.()
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()
     await this.#scrapes.stop()

@@ -1,0 +1,32 @@
+// A node ends its scrapes and rules first. The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends beats until then.
+import { expect, it } from 'vitest'
+import { Gaps } from '../../actors/storage-shard/gaps.ts'
+import { operations } from '../../actors/storage-shard/operations.ts'
+import { evaluationMs, intervalMs } from '../../src/server/simulation/configuration.ts'
+import { runningHive } from '../support/running-hive.ts'
+
+const names = ['a', 'b', 'c']
+const stepsOf = (times) => times.slice(1).map((time, i) => time - times[i])
+
+it.each(names.flatMap((name) => [4_500, 30_000].map((endingMs) => [name, endingMs])))(
+  'others take over the work of %s as soon as after a crash, though its shutdown takes %i ms',
+  async (name, endingMs) => {
+    const { world, workload } = await runningHive(3, names)
+    const { clock } = world
+    await clock.advance(30_000)
+    const [sinceMs, startMs] = [clock.monotonicMs() - 10_000, clock.nowMs() - 10_000]
+    await world.run(world.node(name).roles.stop())
+    await clock.advance(endingMs)
+    world.crash(name)
+    await clock.advance(20_000)
+    for (const scrapes of workload.scrapes.values()) {
+      const times = scrapes.map(({ atMs }) => atMs).filter((atMs) => atMs > sinceMs)
+      expect(Math.max(...stepsOf(times))).toBeLessThan(intervalMs + 7_000)
+    }
+    const question = { matchers: [{ name: '__name__', kind: '=~', value: '.+:.+' }], startMs, endMs: clock.nowMs(), samplesMax: 1e6 }
+    const { holders } = world.nodes[0].storage
+    const recorded = (await world.run(holders.askAll(operations.samples, question, undefined, new Gaps({ startMs })))).flat()
+    expect(new Set(recorded.flatMap(({ times }) => stepsOf([...times])))).toEqual(new Set([evaluationMs]))
+    world.end()
+  },
+)
