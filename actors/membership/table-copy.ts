@@ -2,7 +2,6 @@
 // servers; if several nodes change the table at the same time, each change is applied to the result of the previous one.
 //
 //   ‹data›/promhive/table.json   {check, table}
-import { sameBytes } from '../../src/base/byte-ranges.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -167,7 +166,7 @@ export class TableCopy {
 
   /** Members read the table every few seconds, and it has rarely changed. */
   #decode(bytes: Uint8Array): ClusterTable {
-    if (this.#decoded === null || !sameBytes(this.#decoded.bytes, bytes)) this.#decoded = { bytes, table: decodeTable(bytes) }
+    if (this.#decoded === null || Buffer.compare(this.#decoded.bytes, bytes) !== 0) this.#decoded = { bytes, table: decodeTable(bytes) }
     return this.#decoded.table
   }
 

@@ -46,7 +46,7 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal?: () => string | null
-  /** No shard refuses a sample of this age or less as too old. An append with an older sample fails unless a whole copy reports what became of it. Default: any age. */
+  /** Samples up to this age are never too old for a shard. Older ones may be, so their append fails unless a whole copy says whether it took them. Default: no limit. */
   safeAgeMs?: number
   /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
   forgetMs?: number

@@ -14,10 +14,6 @@ export function commonPrefix(x: DataView, a: number, y: DataView, b: number, mos
   return i
 }
 
-export function sameBytes(x: Uint8Array, y: Uint8Array): boolean {
-  return x.length === y.length && commonPrefix(viewOf(x), 0, viewOf(y), 0, x.length) === x.length
-}
-
 /** For how many bytes x before `a` and y before `b` are equal; at most `most`. */
 export function commonSuffix(x: DataView, a: number, y: DataView, b: number, most: number): number {
   let i = 0
