@@ -87,7 +87,7 @@ export class LabelLists {
     if (this.#used + count + 1 > labelPageEntries) {
       assert(count < labelPageEntries, `a series has ${count} labels`)
       this.#pages.push(new Uint32Array(labelPageEntries))
-      this.#used = this.#pages.length === 1 ? labelPageEntries - firstPageEntries : 0
+      this.#used = this.#pages.length === 1 ? labelPageEntries - Math.max(firstPageEntries, count + 1) : 0
     }
     const place = (this.#pages.length - 1) * labelPageEntries + this.#used
     this.#used += count + 1

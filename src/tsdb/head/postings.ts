@@ -7,7 +7,7 @@ import { nextCapacity } from './columns.ts'
 import type { LabelLists } from './label-lists.ts'
 
 const pageEntries = 1 << 16
-/** Entries of the first page that are used: see firstCapacity. */
+/** Entries of the first page that are used, unless its first range is longer: see firstCapacity. */
 const firstPageEntries = 256
 /** The longest list in the arena. Its ranges have 4, 8, … 4096 entries. */
 const arenaListMax = 4096
@@ -173,7 +173,7 @@ export class Postings {
     if (free !== undefined && free.length > 0) return free.pop()!
     if (this.#pages.length === 0 || this.#fresh + size > pageEntries) {
       this.#pages.push(new Uint32Array(pageEntries))
-      this.#fresh = this.#pages.length === 1 ? pageEntries - firstPageEntries : 0
+      this.#fresh = this.#pages.length === 1 ? pageEntries - Math.max(firstPageEntries, size) : 0
     }
     const address = (((this.#pages.length - 1) << 16) | this.#fresh) >>> 0
     this.#fresh += size
