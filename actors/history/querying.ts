@@ -2,6 +2,7 @@
 //
 //   leaves ─▶ those that begin before the local samples, or for which other servers have blocks ─▶ the history's thread ─▶ series, missing parts ─▶ steps to omit
 import type { Cancellation } from '../../src/base/cancel.ts'
+import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Aggregate } from '../../src/history/downsampled.ts'
 import type { HistorySeries } from '../../src/history/gathered-series.ts'
 import type { HistorySelector, MissingPart } from '../../src/history/reader.ts'
@@ -166,8 +167,8 @@ function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: Query): TimeR
 /** One sentence for each reason, with the affected time range. */
 function lacksOf(missing: readonly MissingPart[]): string[] {
   return Array.from(Map.groupBy(missing, ({ why }) => why), ([why, parts]) => {
-    const from = Math.min(...parts.map(({ startMs }) => startMs))
-    const to = Math.max(...parts.map(({ endMs }) => endMs))
+    const from = smallest(parts.map(({ startMs }) => startMs))
+    const to = largest(parts.map(({ endMs }) => endMs))
     return `partial response: samples from ${timeText(from)} to ${timeText(to)} are missing: ${why}`
   }) // prettier-ignore
 }

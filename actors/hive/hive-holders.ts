@@ -2,6 +2,7 @@
 // acknowledgement, so its answer contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
 // are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their copies have all known records.
 // Shards without an answer, and samples that this part of the hive may lack, are gaps in the answer (storage-shard/gaps.ts), which the caller receives.
+import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -124,7 +125,10 @@ export class HiveHolders implements SeriesHolders {
     if (gaps !== undefined) {
       gaps.shards = open.length
       if (this.#lost.size > 0) await this.#pingLost()
-      lost.push(...open.filter((shard) => this.#isLost(shard)))
+      appendAll(
+        lost,
+        open.filter((shard) => this.#isLost(shard)),
+      )
       open = open.filter((shard) => !lost.includes(shard))
     }
     if (this.#own.quietMs > quietMsMax && !this.#membership.isCutOff) await this.#probe()
@@ -141,7 +145,7 @@ export class HiveHolders implements SeriesHolders {
         why = this.#unreadable(without[0]!, failures)
         if (gaps === undefined) throw why
         for (const shard of without) this.#lost.add(shard)
-        lost.push(...without)
+        appendAll(lost, without)
       }
       open = []
       const outcomes = await Promise.allSettled(shares.map((share) => this.#ask(share, view, operation, question, signal)))
@@ -150,7 +154,7 @@ export class HiveHolders implements SeriesHolders {
         if (outcome.status === 'fulfilled') {
           // a new log may have begun in the meantime
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
-          if (owed.length > 0) return void open.push(...shards)
+          if (owed.length > 0) return appendAll(open, shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
             if (view!.lacksKept.get(node)?.includes(shard) === true) gaps!.lacksKept(shard)
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
@@ -158,16 +162,16 @@ export class HiveHolders implements SeriesHolders {
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
             else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
           }
-          return void answers.push(...outcome.value)
+          return appendAll(answers, outcome.value)
         }
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
         failures.set(node, reason.message)
         if ('node' in reason.detail) this.#silentUntilMs.set(node, this.#clock.monotonicMs() + silentMs)
-        open.push(...shards)
+        appendAll(open, shards)
       })
     }
-    if (gaps !== undefined && lost.length > 0) answers.push(...(await this.#askPartial(lost, operation, question, gaps, signal)))
+    if (gaps !== undefined && lost.length > 0) appendAll(answers, await this.#askPartial(lost, operation, question, gaps, signal))
     if (answers.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return answers
   }
@@ -300,7 +304,7 @@ export class HiveHolders implements SeriesHolders {
         table: newer,
       } = known as PeerView
       if (isCutOff) cutOff.add(node)
-      kept.push(...newest)
+      appendAll(kept, newest)
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
         completeMs.get(shard)!.set(node, untilMs?.[i] ?? heardMs)

@@ -2,6 +2,7 @@
 // nodes with a whole copy, the one with the most records begins a new log after its last one. Copies with exactly the same records continue there. A node with
 // other records writes the samples that only it has to the new log, and replaces its copy (shard-copies.ts).
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -149,7 +150,9 @@ export class LogChanges {
   async #isThere(shard: number, log: number, places: readonly CopyPlace[]): Promise<boolean> {
     const { first, end } = await this.#parts.log.refresh(shard)
     const offsets = places.flatMap((one) => (one.log === log ? [one.offset] : []))
-    return end >= Math.max(log - 1, ...offsets) && offsets.every((offset) => first <= offset + 1) && (await this.#parts.log.isThere(shard))
+    return (
+      end >= Math.max(log - 1, largest(offsets)) && offsets.every((offset) => first <= offset + 1) && (await this.#parts.log.isThere(shard))
+    )
   }
 
   /** How far the whole copies of other nodes are. `offsets`: by node, with partial copies and those that the table no longer names. */

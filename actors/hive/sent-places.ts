@@ -3,6 +3,7 @@
 // and a request that was being sent when its node failed is repeated unchanged.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
+import { smallest } from '../../src/base/extremes.ts'
 import { count, integer, list, object, text } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
@@ -42,7 +43,7 @@ export function decodeSent(bytes: Uint8Array): Sent {
 
 /** The first record that some endpoint still needs; Infinity without endpoints. */
 export function neededOf({ endpoints }: Sent): number {
-  return Math.min(Infinity, ...Array.from(endpoints.values(), ({ done }) => Math.min(...done.map((row) => row[0]!))))
+  return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
 }
 
 /** Adapts places to a log that begins at `begin` and has replaced a lost one: unanswered requests from the lost log can't be repeated unchanged. */

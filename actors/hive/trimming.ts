@@ -1,5 +1,6 @@
 // Trims the logs of the hive up to the first record that a node with a complete or incomplete copy still needs. Every node reports to the others which records it
 // needs; the first node of a shard trims when it has the reports of all of them.
+import { smallest } from '../../src/base/extremes.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -51,7 +52,7 @@ export class Trimming {
     membership.table.rows.forEach(({ ready, learning }, shard) => {
       if (ready[0] !== membership.number) return
       const offsets = [...ready, ...learning].map((node) => this.#needs.get(node)?.get(shard) ?? 0)
-      const before = Math.min(...offsets)
+      const before = smallest(offsets)
       if (before > log.first(shard)) void log.trim(shard, before)
     })
   }

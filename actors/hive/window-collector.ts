@@ -1,5 +1,6 @@
 // Collects the samples of all shards in one window, for the upload to a bucket. Each shard is read from one node with a whole copy, which writes its samples in
 // the window to a block.
+import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
@@ -52,7 +53,7 @@ export async function collectWindow(
       }
       files = copy.files
     }
-    found.push(...new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
+    appendAll(found, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
   }
   return found
 }

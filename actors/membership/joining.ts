@@ -1,5 +1,6 @@
 // How a node becomes a member: it founds a hive, joins one, or returns to its own.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
@@ -125,7 +126,7 @@ async function enter(copy: TableCopy, options: MembershipOptions, known: Identit
     if (before !== undefined) number = before.number
     if (before === undefined && table.nodes.length >= nodesMax)
       throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${table.hive}: it has ${nodesMax} nodes, the most there may be`)
-    if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, ...table.nodes.map((node) => node.number)))
+    if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
     const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && node.state !== 'left')
     const state = before?.state === 'draining' ? 'draining' : 'member'
     const node: ClusterNode = { number, name: isTaken ? `${name}-${number}` : name, zone, address, certificate, state }

@@ -1,4 +1,5 @@
 // Determines which nodes are alive by their beats. A node that does not even receive its own beats has no contact: it can't know which others are away, so their states do not change.
+import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
 /** Silence after which others take over a node's targets and rule groups. */
@@ -110,14 +111,14 @@ export class Liveness {
   /** How far a node's wall clock is from this one's, by the quickest of its latest beats; 0 while there are few. */
   skewMs(node: number): number {
     const skewsMs = this.#heard.get(node)?.skewsMs ?? []
-    return skewsMs.length < skewBeatsMin ? 0 : Math.max(...skewsMs)
+    return skewsMs.length < skewBeatsMin ? 0 : largest(skewsMs)
   }
 
   /** Whether this node's wall clock is wrong: at least two other nodes have contact, and agree on another time. */
   get isClockOff(): boolean {
     const others = [...this.#heard.keys()].filter((node) => node !== this.#own && this.silenceMs(node) <= silentMs)
     const skewsMs = others.map((node) => this.skewMs(node))
-    const [leastMs, mostMs] = [Math.min(...skewsMs), Math.max(...skewsMs)]
+    const [leastMs, mostMs] = [smallest(skewsMs), largest(skewsMs)]
     return skewsMs.length > 1 && (leastMs > clockOffMs || mostMs < -clockOffMs) && mostMs - leastMs < clockOffMs
   }
 

@@ -1,6 +1,7 @@
 // Handles NATS servers without the table of the hive: either they have lost their data, or the hive uses other servers. A member with a connection to them
 // has no contact, and the hive continues without it. If no member is left on other servers, one here writes its stored table to these servers.
 import { PromhiveError } from '../../src/base/errors.ts'
+import { smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { revisionsAhead, type TableCopy } from './table-copy.ts'
@@ -93,5 +94,5 @@ export class LostTable {
 }
 
 function isBefore(group: readonly number[], other: readonly number[]): boolean {
-  return group.length === other.length ? Math.min(...group) < Math.min(...other) : group.length > other.length
+  return group.length === other.length ? smallest(group) < smallest(other) : group.length > other.length
 }

@@ -1,6 +1,7 @@
 // A node's membership in the hive: it sends a beat every second, and receives those of the others. The living node with the lowest number
 // also plans: it assigns shards and work when nodes join, leave or fail. Two planners are harmless, because only one of them can replace a version of the table.
 import { PromhiveError } from '../../src/base/errors.ts'
+import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import { planPartial, withoutPartial } from '../../cluster/placement/plan-partial.ts'
@@ -120,7 +121,7 @@ export class NodeMembership implements Membership {
   }
 
   get steadyMs(): number {
-    return Math.min(...this.table.nodes.map(({ number, state }) => (state === 'left' ? Infinity : this.#liveness.steadyMs(number))))
+    return smallest(this.table.nodes.map(({ number, state }) => (state === 'left' ? Infinity : this.#liveness.steadyMs(number))))
   }
 
   get here(): readonly number[] | undefined {

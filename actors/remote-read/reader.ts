@@ -2,6 +2,7 @@
 // answer, its samples are missing and the answer has a warning.
 //
 //   leaves of a query ─▶ those that an endpoint is meant for ─▶ POST ─▶ chunks or samples ─▶ columns, by leaf
+import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -94,7 +95,7 @@ export class RemoteRead {
           const asked = await this.#askedOf(endpoint, wanted)
           if (asked.length === 0) return
           const results = await this.#ask(endpoint, asked, signal, within)
-          results.forEach((found, i) => series[asked[i]!.index]!.push(...found))
+          results.forEach((found, i) => appendAll(series[asked[i]!.index]!, found))
         } catch (thrown) {
           const warning = `remote_read: ${messageOf(thrown)}`
           warnings.push(warning)

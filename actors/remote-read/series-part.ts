@@ -1,5 +1,6 @@
 // Presents series of other servers as a part of a storage worker's data, so that queries merge them with local series.
 import { ByteWriter } from '../../src/base/bytes.ts'
+import { largest, smallest } from '../../src/base/extremes.ts'
 import { encodeLabels, placementHash } from '../../src/model/label-bytes.ts'
 import type { IdList, LabelIds } from '../../src/model/label-ids.ts'
 import { labelsKey } from '../../src/model/labels.ts'
@@ -28,8 +29,8 @@ export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, i
   const series = [...byLabels.values()]
   return {
     isElsewhere: true,
-    minTime: Math.min(...own.map(({ times }) => times[0]!)),
-    maxTime: Math.max(...own.map(({ times }) => times.at(-1)!)),
+    minTime: smallest(own.map(({ times }) => times[0]!)),
+    maxTime: largest(own.map(({ times }) => times.at(-1)!)),
     select: () => ({
       length: series.length,
       labels: (index) => series[index]![0]!.labels,

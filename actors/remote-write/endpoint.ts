@@ -3,6 +3,7 @@
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ lane by hash of the labels ─▶ requests (lane.ts)
 import { messageOf } from '../../src/base/errors.ts'
+import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Numbers } from '../../src/base/metrics.ts'
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
@@ -116,7 +117,7 @@ export class Endpoint {
     const { shards, bases, log, logger } = this.#parts
     const at = this.#at
     for (let shard = 0; shard < shards; shard++) {
-      at[shard * 2] = Math.min(...done.map((row) => row[shard * 2]!))
+      at[shard * 2] = smallest(done.map((row) => row[shard * 2]!))
       at[shard * 2 + 1] = 0
     }
     this.#reading = readTo(this.#reading, at)
@@ -152,8 +153,8 @@ export class Endpoint {
   /** The first record of a log shard that is still needed. */
   neededFrom(shard: number): number {
     const reading = this.#reading
-    if (reading.state === 'repeating') return Math.min(...reading.places.done.map((row) => row[shard * 2]!))
-    return Math.min(this.#at[shard * 2]!, ...this.#lanes.map((lane) => (lane.pending === 0 ? Infinity : lane.places[shard * 2]!)))
+    if (reading.state === 'repeating') return smallest(reading.places.done.map((row) => row[shard * 2]!))
+    return Math.min(this.#at[shard * 2]!, smallest(this.#lanes.map((lane) => (lane.pending === 0 ? Infinity : lane.places[shard * 2]!))))
   }
 
   /** Sends all samples that were read, and ends. If the receiver does not answer, or after the deadline, the rest remains in the log. */
@@ -211,7 +212,7 @@ export class Endpoint {
   /** Sends the requests again that were in progress when the program ended. */
   async #sendAgain({ sending }: EndpointPlaces): Promise<void> {
     this.#merge.until = this.#parts.bases.map((_, shard) =>
-      Math.max(...sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
+      largest(sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
     )
     await this.#readBases()
     const { log, clock } = this.#parts

@@ -3,6 +3,7 @@
 //
 //   bases of a shard   ──●────────────●────────────●──▶ log      an endpoint starts reading at the last base before its place. New bases are added
 //                        └ kept from here    place ┘             from time to time; unnecessary ones are removed, with the log before them
+import { smallest } from '../../src/base/extremes.ts'
 import { Serial } from '../../src/base/serial.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes } from '../../src/base/bytes.ts'
@@ -270,7 +271,7 @@ export class RemoteWrite {
   #basesFor(places: EndpointPlaces, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPlaces }> {
     const from = { done: places.done.map((row) => row.slice()), sending: places.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
-      const first = Math.min(...places.done.map((row) => row[shard * 2]!))
+      const first = smallest(places.done.map((row) => row[shard * 2]!))
       if (this.#parts.log.isMadeAnew?.(first) === true) return { offset: first - 1, publishers: [] }
       const before = known.filter(({ offset }) => offset < first)
       for (const { offset, unwritten } of before.toReversed()) {
@@ -345,7 +346,7 @@ export class RemoteWrite {
       }
     }
     for (const [shard, bases] of this.#bases.entries()) {
-      const needed = Math.min(...Array.from(this.#saved.values(), ({ done }) => Math.min(...done.map((row) => row[shard * 2]!))))
+      const needed = smallest(Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))))
       await this.#writeAgain(shard, bases)
       // after a crash, only bases on disk are available
       const isUseful = (base: KnownBase): boolean => base.offset < needed && (base.unwritten === undefined || tooMuch)

@@ -4,6 +4,7 @@
 //
 // Only deletions change samples in a window that has passed: after a deletion, the block is written again from the beginning. A block's name is derived from its window,
 // so if a cut is repeated after a crash, its block is found to exist, or to have been compacted into another one.
+import { largest, smallest } from '../../src/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../src/base/steps.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
@@ -162,8 +163,8 @@ export class BlockCut {
     const late = head.outOfOrder
     const columns = new SampleColumns()
     const bounds = (): Bounds => ({
-      minTime: Math.min(...shards.map((shard) => Math.min(shard.minTime, late.oldestTime(shard.id)))),
-      maxTime: Math.max(...shards.map((shard) => shard.maxTime)) + 1,
+      minTime: smallest(shards.map((shard) => Math.min(shard.minTime, late.oldestTime(shard.id)))),
+      maxTime: largest(shards.map((shard) => shard.maxTime)) + 1,
     })
     const chunksOf = (series: number): ChunkData[] => {
       if (!late.has(series)) return this.#completed(head, series, headChunks(head, series, -Infinity, Infinity))
@@ -174,7 +175,7 @@ export class BlockCut {
     for (;;) {
       const { minTime, maxTime } = bounds()
       if (!(maxTime > minTime)) return null
-      const ulid = blockUlid(first.id, minTime, maxTime, 'snapshot', Math.max(...shards.map(({ applied }) => applied)))
+      const ulid = blockUlid(first.id, minTime, maxTime, 'snapshot', largest(shards.map(({ applied }) => applied)))
       const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
       if (isWritten()) return ulid
       const version = versionOf(shards)

@@ -1,4 +1,5 @@
 // The missing parts of an answer. In a hive, nodes with samples may be unavailable: a caller that passes a `Gaps` gets all readable samples, and a description of the missing ones.
+import { largest, smallest } from '../../src/base/extremes.ts'
 
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
@@ -67,10 +68,10 @@ export class Gaps {
       texts.push(`partial response: the series of ${share(this.#unread.size)} are missing, because no node that has them answers`)
     if (this.#until.size > 0)
       texts.push(
-        `partial response: in ${share(this.#until.size)}, samples from before ${time(Math.max(...this.#until.values()))} may be missing, because no node that has them answers`,
+        `partial response: in ${share(this.#until.size)}, samples from before ${time(largest(this.#until.values()))} may be missing, because no node that has them answers`,
       )
     if (this.#from.size > 0) {
-      const fromMs = Math.min(...this.#from.values())
+      const fromMs = smallest(this.#from.values())
       const samples = fromMs > 0 ? `samples written since ${time(fromMs)}` : 'samples'
       texts.push(`partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`)
     }

@@ -1,5 +1,6 @@
 // How a storage worker answers requests (operations.ts). A handler that is a function sees one consistent state, because records are applied between
 // requests; one that is a generator pauses while records are applied, and reads through a view.
+import { smallest } from '../../src/base/extremes.ts'
 import type { Handlers, RequestContext, WorkerState } from './worker-state.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../src/model/labels.ts'
 import type { JsonBytes } from '../../src/model/json-bytes.ts'
@@ -257,7 +258,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     since({ shard, offset }) {
       const { maxTime, cutUntil, minTime } = shards.get(shard)!
       const fromMs = shards.get(shard)!.oldestSince(offset)
-      const firstMs = Math.min(minTime, ...blocks.parts(null).map((part) => part.minTime))
+      const firstMs = Math.min(minTime, smallest(blocks.parts(null).map((part) => part.minTime)))
       return { body: { fromMs: fromMs === -Infinity ? firstMs : fromMs, toMs: maxTime === -Infinity ? cutUntil : maxTime } }
     },
     save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
@@ -337,8 +338,8 @@ function status(state: WorkerState): WorkerStatus {
     chunks: head.chunks.live + openChunks(head),
     chunksCreated: head.chunksCreated,
     chunksRemoved: head.chunksRemoved,
-    minTime: Math.min(...Array.from(shards.values(), (shard) => shard.minTime)),
-    blocksFromMs: Math.min(...blocks.parts().map((part) => part.minTime)),
+    minTime: smallest(Array.from(shards.values(), (shard) => shard.minTime)),
+    blocksFromMs: smallest(blocks.parts().map((part) => part.minTime)),
     maxTime: head.maxTime,
     totals,
     histogramsAppended,

@@ -1,6 +1,7 @@
 // Changes the row of a shard when a new log replaces one that the servers have lost. The row also contains the permanently lost records: those that
 // a copy had applied, if no such copy remains.
 import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { largest, smallest } from '../../src/base/extremes.ts'
 
 /** Adds a log that begins after the last record in the copy of `node`, which is then the only whole copy. Null if another log has already replaced `lost`. */
 export function withNewLog(row: TableRow, node: number, lost: number, next: LaterLog): TableRow | null {
@@ -61,7 +62,7 @@ export type NewLogBehind = Readonly<{
 
 /** What is gone when a log begins after the best copy that is left; undefined: nothing, as far as is known. */
 export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind): GoneRecords | undefined {
-  const records = Math.max(0, recordsUntil(row, Math.max(offset, ...applied)) - recordsUntil(row, offset))
+  const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
   if (records === 0 && !isTorn) return undefined
   const toMs = Math.round(nowMs)
   return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
@@ -105,14 +106,17 @@ export function owedUntilMs(
 ): number {
   const { rows, nodes } = hive.table
   const isThere = (node: number): boolean => nodes.some(({ number, state }) => number === node && (state !== 'left' || hive.isAlive(node)))
-  return Math.max(-Infinity, ...(rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity)))
+  return Math.max(
+    -Infinity,
+    largest((rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))),
+  )
 }
 
 function sumOf(all: readonly GoneRecords[]): GoneRecords {
   return {
     records: all.reduce((sum, { records }) => sum + records, 0),
-    fromMs: Math.min(...all.map(({ fromMs }) => fromMs)),
-    toMs: Math.max(...all.map(({ toMs }) => toMs)),
+    fromMs: smallest(all.map(({ fromMs }) => fromMs)),
+    toMs: largest(all.map(({ toMs }) => toMs)),
   }
 }
 

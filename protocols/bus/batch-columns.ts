@@ -99,7 +99,7 @@ function readVarint(reader: VarintReader): number {
 }
 
 const wholeBytes = [1, 2, 3, 4, 6] as const
-const payloadBytes = Uint8Array.of(0, ...wholeBytes, ...wholeBytes, 2, 4, 4, 4, 8)
+const payloadBytes = Uint8Array.from([0, ...wholeBytes, ...wholeBytes, 2, 4, 4, 4, 8])
 
 /** Appends the tags and the bytes that they call for, for values[0, n). `bits` is the same memory. */
 export function packValues(values: Float64Array, bits: Uint32Array, n: number, out: ByteWriter): void {

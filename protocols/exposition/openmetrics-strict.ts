@@ -1,6 +1,7 @@
 // Checks for `promhive tool check metrics` that an exposition complies with OpenMetrics 1.0, also where a scrape is lenient.
 // LineReader reads the lines; the checks here concern several lines: families, groups, suffixes, values, buckets, times.
 // Source: the OpenMetrics 1.0.0 specification (https://prometheus.io/docs/specs/om/open_metrics_spec/).
+import { appendAll } from '../../src/base/append-all.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { labelValue, withLabel, type Labels } from '../../src/model/labels.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
@@ -68,7 +69,7 @@ function checkSpelling(reader: LineReader): string | null {
   if (exemplarAt >= 0) {
     const close = tail.lastIndexOf('} ')
     if (tail[close - 1] === ',') return 'comma before the closing brace'
-    numbers.push(...tail.slice(close + 2).split(' '))
+    appendAll(numbers, tail.slice(close + 2).split(' '))
   }
   for (const text of numbers) if (!numberText.test(text)) return `${JSON.stringify(text)} is not a number of OpenMetrics`
   return start < 0 ? 'no sample' : null

@@ -1,4 +1,5 @@
 // Values with fields in OpenMetrics 2.0: summaries, and histograms with native buckets, classic ones or both.
+import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { quote, type Labels } from '../../src/model/labels.ts'
 import { counterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
@@ -46,7 +47,7 @@ export function* compositeEntries(sample: Sample2, fields: Fields, options: Read
   }
   const need = [allowed[0]!, allowed[1]!]
   if (sample.type === 'summary') need.push('quantile')
-  else need.push(...(fields.has('schema') ? ['zero_threshold', 'zero_count'] : ['bucket']))
+  else appendAll(need, fields.has('schema') ? ['zero_threshold', 'zero_count'] : ['bucket'])
   for (const name of need) if (!fields.has(name)) throw bad(`missing required field: ${name}`)
   if (sample.type === 'summary') yield* summaryEntries(sample, fields)
   else yield* histogramEntries(sample, fields, options)

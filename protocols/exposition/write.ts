@@ -1,5 +1,6 @@
 // Writes lists of samples as an exposition: Promhive's own /metrics, in the text format and in OpenMetrics. text-writer.ts writes the metrics of programs that
 // use the library; src/api/prometheus/federate.ts writes federation's answers.
+import { appendAll } from '../../src/base/append-all.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { MetricFamily, MetricSample } from '../../src/base/metrics.ts'
 import { isLegacyLabelName } from '../../src/model/labels.ts'
@@ -26,7 +27,7 @@ export function writeFamilies(families: readonly MetricFamily[], format: Written
   for (const family of families) {
     const known = merged.get(family.name)
     if (known === undefined) merged.set(family.name, { family, samples: family.samples.slice() })
-    else known.samples.push(...family.samples)
+    else appendAll(known.samples, family.samples)
   }
   const openMetrics = format === 'openmetrics'
   const out = new ByteWriter(64 << 10)

@@ -2,6 +2,7 @@
 // included. Spec: kafka.apache.org/protocol, "Record Batch" in its documentation.
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
+import { largest } from '../../src/base/extremes.ts'
 
 export type KafkaCall = Readonly<{ key: number; version: number }>
 export const metadataCall: KafkaCall = { key: 3, version: 4 }
@@ -140,7 +141,7 @@ export function kafkaBatch(records: readonly KafkaRecord[], packed: Uint8Array, 
   writer.i16(kafkaCodecs.indexOf(codec))
   writer.i32(records.length - 1)
   writer.i64(records[0]!.timeMs)
-  writer.i64(Math.max(...records.map(({ timeMs }) => timeMs)))
+  writer.i64(largest(records.map(({ timeMs }) => timeMs)))
   writer.i64(-1) // producer, epoch and sequence, which are only needed to detect duplicates
   writer.i16(-1)
   writer.i32(-1)

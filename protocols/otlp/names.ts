@@ -4,6 +4,7 @@
 //                                   escaped to [a-zA-Z0-9_:]              not escaped
 //   with unit and _total            UnderscoreEscapingWithSuffixes        NoUTF8EscapingWithSuffixes
 //   without                         UnderscoreEscapingWithoutSuffixes     NoTranslation
+import { appendAll } from '../../src/base/append-all.ts'
 import { quote } from '../../src/model/labels.ts'
 
 /** The options for names in the configuration's `otlp` section. */
@@ -111,7 +112,10 @@ function fromWords(name: string, unit: string, kind: NamedKind): string {
   const perWord = per === 'per_' ? '' : per.replace(/_$/, '')
   const mainWord = perWord === '' ? main : main.replace(/_$/, '')
   const added = [words.includes(main) ? '' : mainWord, words.includes(perWord) ? '' : perWord]
-  words.push(...added.filter((word) => word !== ''))
+  appendAll(
+    words,
+    added.filter((word) => word !== ''),
+  )
   if (kind === 'counter') words = [...words.filter((word) => word !== 'total'), 'total']
   if (kind === 'gauge' && unit === '1') words = [...words.filter((word) => word !== 'ratio'), 'ratio']
   const made = words.join('_')

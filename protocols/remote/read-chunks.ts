@@ -5,6 +5,7 @@
 //   Chunk                 1 first time   2 last time   3 encoding   4 data
 //
 // A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto, storage/remote/chunked.go.
+import { appendAll } from '../../src/base/append-all.ts'
 import type { ByteWriter } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -82,7 +83,7 @@ function readFrame(reader: ProtoReader, results: { labels: Labels; chunks: ReadC
   if (into === undefined) throw new PromhiveError('DECODE', `an answer to query ${query}, which was not asked`)
   for (const one of series) {
     const last = into.at(-1)
-    if (last !== undefined && labelsEqual(last.labels, one.labels)) last.chunks.push(...one.chunks)
+    if (last !== undefined && labelsEqual(last.labels, one.labels)) appendAll(last.chunks, one.chunks)
     else into.push(one)
   }
 }

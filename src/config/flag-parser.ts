@@ -1,5 +1,7 @@
 // Parses command lines like kingpin, which Prometheus' programs use: `--flag=value`, `--flag value`, and `--flag` or `--no-flag` for booleans.
 // Flags are defined in tables; those of serve are in serve-flags.ts.
+import { appendAll } from '../base/append-all.ts'
+import { largest } from '../base/extremes.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { nearestName } from './problem.ts'
@@ -162,12 +164,12 @@ export function printFlagHelp(program: string, about: string, table: readonly Fl
     ['    --[no-]version', 'Show application version.'],
     ...table.filter(({ hidden }) => hidden !== true).map((spec): [string, string] => [`    ${synopsis(spec)}`, helpOf(spec)]),
   ]
-  const left = Math.max(...rows.map(([flag]) => flag.length).filter((length) => length < 30))
+  const left = largest(rows.map(([flag]) => flag.length).filter((length) => length < 30))
   const out = [`usage: ${program} [<flags>]`, '', about, '', '', 'Flags:']
   for (const [flag, help] of rows) {
     const lines = wrap(help, 80 - left - 4)
-    if (flag.length >= 30) out.push(`  ${flag}  `, ...lines.map((line) => ' '.repeat(left + 4) + line))
-    else out.push(`  ${flag.padEnd(left)}  ${lines[0]}`, ...lines.slice(1).map((line) => ' '.repeat(left + 4) + line))
+    if (flag.length >= 30) appendAll(out, [`  ${flag}  `, ...lines.map((line) => ' '.repeat(left + 4) + line)])
+    else appendAll(out, [`  ${flag.padEnd(left)}  ${lines[0]}`, ...lines.slice(1).map((line) => ' '.repeat(left + 4) + line)])
   }
   return `${out.join('\n')}\n`
 }

@@ -2,6 +2,7 @@
 //
 //   text ──yaml──▶ nodes with positions ──schema──▶ values with the file's names ──finish…──▶ options with the program's names
 //                                                                └──dump──▶ the redacted YAML of /api/v1/status/config
+import { appendAll } from '../base/append-all.ts'
 import { prometheusConfig, type PrometheusValue } from './prometheus-schema.ts'
 import { messageOf } from '../base/errors.ts'
 import type { AlertingOptions } from '../notifier/options.ts'
@@ -208,15 +209,15 @@ function includeScrapeConfigs(
       const text = readText(file, options, problems)
       if (text === null) continue
       const tree = parseYaml(text, file)
-      problems.push(...tree.problems)
+      appendAll(problems, tree.problems)
       const reader = new Reader(tree, { file, directory: directoryOf(file), ignoreUnknown: options.ignoreUnknownFields ?? false })
       const value = tree.problems.length > 0 ? undefined : scrapeConfigFile.read(tree.root, reader, '')
       for (const written of value?.scrape_configs ?? []) {
         jobs.push(finishScrapeConfig(written, global, reader).job)
         checkJobName(written, file, jobNames, reader)
       }
-      if (value !== undefined) uses.push(...sectionsInUse({ scrape_configs: value.scrape_configs }, reader))
-      problems.push(...reader.problems)
+      if (value !== undefined) appendAll(uses, sectionsInUse({ scrape_configs: value.scrape_configs }, reader))
+      appendAll(problems, reader.problems)
     }
   }
   return { jobs, files, problems, uses }

@@ -1,5 +1,6 @@
 // Rule files: groups of recording and alerting rules. Source: prometheus model/rulefmt.
 // The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor templates.
+import { appendAll } from '../base/append-all.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { isLegacyLabelName, isLegacyMetricName, metricNameLabel, compareText, quote } from '../model/labels.ts'
 import { isMetricType } from '../model/metadata.ts'
@@ -76,8 +77,8 @@ export function loadRuleFiles(
     const result = same?.stamp === read.stamp ? same.result : parseRuleFile(read.text(), file, options)
     known.set(file, { stamp: read.stamp, result })
     for (const each of result.groups) groups.push(each)
-    problems.push(...result.problems)
-    warnings.push(...result.warnings)
+    appendAll(problems, result.problems)
+    appendAll(warnings, result.warnings)
   }
   return { groups: Object.freeze(groups), problems, warnings, files: [...files], known }
 }

@@ -1,4 +1,5 @@
 // Converts the format that Grafana writes since version 13, which stores panels, queries and positions separately, to the classic format.
+import { appendAll } from '../base/append-all.ts'
 import { numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 const sorts = ['disabled', 'alphabeticalAsc', 'alphabeticalDesc', 'numericalAsc', 'numericalDesc', 'alphabeticalCaseInsensitiveAsc', 'alphabeticalCaseInsensitiveDesc', 'naturalAsc', 'naturalDesc'] // prettier-ignore
@@ -111,7 +112,7 @@ function inRows(rows: readonly Json[], elements: Json, top: number): Arranged {
       panels.push({ ...row, gridPos: { x: 0, y: y++, w: columns, h: 1 } })
     }
     const inside = arranged(recordOf(spec['layout']), elements, y)
-    panels.push(...inside.panels)
+    appendAll(panels, inside.panels)
     y += inside.height
   }
   return { panels, height: y - top }

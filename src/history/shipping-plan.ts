@@ -1,4 +1,5 @@
 // Chooses the windows that the storage copies into one block each, for the upload: those after the newest samples in the bucket, oldest first, a few at a time.
+import { largest } from '../base/extremes.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { wholeUlid, type WholeBlock } from '../tsdb/compact/whole-blocks.ts'
@@ -24,7 +25,7 @@ export function planShipping(
   blocks: readonly BlockMeta[],
   { rangeMs, headFromMs, uploadedUntilMs, waiting, owner }: ShippingState,
 ): WholeBlock[] {
-  const behindMs = Math.max(uploadedUntilMs, ...Array.from(waiting, ulidTimeMs))
+  const behindMs = Math.max(uploadedUntilMs, largest(Array.from(waiting, ulidTimeMs)))
   const starts = new Set<number>()
   for (const { minTime, maxTime } of blocks) {
     const first = Math.floor(Math.max(minTime, behindMs) / rangeMs) * rangeMs

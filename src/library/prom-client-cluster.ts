@@ -1,6 +1,8 @@
 // Metrics of all processes of node:cluster. The primary process asks the workers, and adds up their answers.
 import cluster from 'node:cluster'
+import { appendAll } from '../base/append-all.ts'
 import { messageOf } from '../base/errors.ts'
+import { largest, smallest } from '../base/extremes.ts'
 import { pushTo } from '../base/multi-map.ts'
 import {
   register,
@@ -19,8 +21,8 @@ const answerMs = 5_000
 const adders: Readonly<Record<Exclude<Aggregator, 'omit'>, (values: number[]) => number>> = {
   sum: (values) => values.reduce((a, b) => a + b, 0),
   first: (values) => values[0]!,
-  min: (values) => Math.min(...values),
-  max: (values) => Math.max(...values),
+  min: (values) => smallest(values),
+  max: (values) => largest(values),
   average: (values) => values.reduce((a, b) => a + b, 0) / values.length,
 }
 
@@ -67,7 +69,7 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
         let left = workers.length
         waiting.set(id, ({ metrics = [], error }) => {
           if (error !== undefined) reject(new Error(error))
-          lists.push(...metrics)
+          appendAll(lists, metrics)
           if (--left === 0) resolve()
         })
         for (const worker of workers) worker!.send({ type: asked, id })

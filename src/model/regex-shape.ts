@@ -1,5 +1,6 @@
 // Recognizes simple patterns, which most matchers have (literals, alternations, `.*`, `.+`, small classes), without the RE2 engine. They can be tested with string
 // operations, and looked up in an index. All other patterns have no shape, and are left to RE2.
+import { appendAll } from '../base/append-all.ts'
 
 /** An alternative of a pattern: literals with wildcards between them. gaps[i] is before literals[i], the last gap behind the last literal. */
 export type Glob = Readonly<{
@@ -136,7 +137,7 @@ class ShapeReader {
     for (;;) {
       const branch = this.#concatenation(depth)
       if (branch === null) return null
-      out.push(...branch)
+      appendAll(out, branch)
       if (out.length > alternativesMax) return null
       if (this.source[this.at] !== '|') return out
       this.at++

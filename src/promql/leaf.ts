@@ -466,7 +466,7 @@ function extended(
   if (times[last]! >= endMs) last--
   return {
     ...none,
-    times: Float64Array.of(startMs, ...times.subarray(first, Math.max(first, last + 1)), endMs),
-    values: Float64Array.of(left, ...values.subarray(first, Math.max(first, last + 1)), right),
+    times: Float64Array.from([startMs, ...times.subarray(first, Math.max(first, last + 1)), endMs]),
+    values: Float64Array.from([left, ...values.subarray(first, Math.max(first, last + 1)), right]),
   }
 }

@@ -1,5 +1,6 @@
 // The PromQL parser: returns a syntax tree, or problems with their positions. It never throws, whatever the text.
 
+import { appendAll } from '../base/append-all.ts'
 import { limits } from '../base/limits.ts'
 import type { Matcher } from '../model/matcher.ts'
 import type { DurationExpr, Expr, Problem, PromqlFeatures } from './ast.ts'
@@ -46,7 +47,7 @@ export function parseExpr(text: string, features: PromqlFeatures): { expr: Expr 
       const height = heightOf(expr)
       if (height > limits.queryHeightMax) {
         tokens.problem(expr.span, `query is ${height} levels deep, limit is ${limits.queryHeightMax}`)
-      } else tokens.problems.push(...checkExpr(text, expr))
+      } else appendAll(tokens.problems, checkExpr(text, expr))
     }
     return expr
   })

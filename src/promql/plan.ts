@@ -5,6 +5,7 @@
 //                                          leaf 0 = selector x, range call rate, aggregates [sum by (job)]
 //
 // Source of the rules: prometheus promql/engine.go PreprocessExpr, promql/durations.go.
+import { appendAll } from '../base/append-all.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
 import { metricNameLabel, isUtf8Name, quote } from '../model/labels.ts'
@@ -428,7 +429,7 @@ class PlanBuilder {
     if (names.length === 0) all.push({ name: metricNameLabel, kind: '=', value: 'target_info' })
     else {
       if (!positive) all.push({ name: metricNameLabel, kind: '=~', value: '.+_info' })
-      all.push(...names)
+      appendAll(all, names)
     }
     const { fixed, ms } = sharedReference(expr, this.#timesOfQuery) ?? { fixed: false, ms: 0 }
     const look = fixed ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms } : this.#look(null, ms, grid)

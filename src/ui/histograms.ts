@@ -1,5 +1,6 @@
 // Prepares native histograms for drawing.
 import type { WireHistogram, WireSeries } from '../../protocols/http/prometheus-answers.ts'
+import { largest } from './extremes.ts'
 import { shortNumber } from './text.ts'
 
 /** The buckets at one time. `share` is relative to the largest bucket of all times. */
@@ -69,7 +70,7 @@ const brackets = ['(]', '[)', '()', '[]'] as const
 
 /** Buckets with their bounds, and with their counts relative to the largest one. */
 export function bucketsOf({ buckets = [] }: WireHistogram): Bucket[] {
-  const most = Math.max(...buckets.map(([, , , count]) => Number(count)))
+  const most = largest(buckets.map(([, , , count]) => Number(count)))
   return buckets.map(([rule, lower, upper, count]) => {
     const [open, close] = brackets[rule] ?? '[]'
     const range = `${open}${shortNumber(numberOf(lower))}, ${shortNumber(numberOf(upper))}${close}`

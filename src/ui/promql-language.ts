@@ -68,7 +68,7 @@ export function newerCompletion(found: CompletionResult): CompletionResult {
   const options = found.options.map((option) =>
     typeof option.apply === 'string' ? { ...option, apply: option.apply.replaceAll('\n', '\\n').replaceAll('\r', '\\r') } : option,
   )
-  if (options.some(({ label }) => label === 'atan2')) options.push(...Array.from(bitwise, (label) => ({ label })))
+  if (options.some(({ label }) => label === 'atan2')) for (const label of bitwise) options.push({ label })
   return { ...found, options, ...(found.validFor !== undefined && { validFor: /^[\p{L}\d_:.]+$/u }) }
 }
 

@@ -1,4 +1,5 @@
 // The routing tree: which receivers an alert goes to, and how alerts are grouped. Source: alertmanager dispatch/route.go.
+import { appendAll } from '../../base/append-all.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { matchesAll, printMatchers } from '../matching/matchers.ts'
@@ -64,7 +65,7 @@ export class Route {
     const found: Route[] = []
     for (const child of this.routes) {
       const deeper = child.match(labels)
-      found.push(...deeper)
+      appendAll(found, deeper)
       if (deeper.length > 0 && !child.continue) break
     }
     return found.length === 0 ? [this] : found

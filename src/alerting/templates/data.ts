@@ -30,7 +30,7 @@ const pairsMethods: Methods<ListValue> = {
 function sortedPairs(map: MapValue): ListValue {
   const entries = [...(map.entries as ReadonlyMap<string, string>)]
   const first = entries.findIndex(([name]) => name === 'alertname')
-  if (first > 0) entries.unshift(...entries.splice(first, 1))
+  if (first > 0) entries.unshift(entries.splice(first, 1)[0]!)
   const pairs = entries.map(([Name, Value]) => new StructValue(new Map(Object.entries({ Name, Value })), 'template.Pair'))
   return new ListValue(pairs, 'template.Pairs', pairsMethods)
 }

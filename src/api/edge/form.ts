@@ -1,4 +1,5 @@
 // Parses parameters of URLs and form bodies like Go's net/url.
+import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { pushTo } from '../../base/multi-map.ts'
 import { quote } from '../../model/labels.ts'
@@ -71,7 +72,7 @@ function unescape(text: string): { text: string; problem: string | null } {
       if (spaced[i] === '%') {
         bytes.push(Number.parseInt(spaced.slice(i + 1, i + 3), 16))
         i += 2
-      } else bytes.push(...new TextEncoder().encode(spaced[i]))
+      } else appendAll(bytes, new TextEncoder().encode(spaced[i]))
     }
     return { text: new TextDecoder().decode(Uint8Array.from(bytes)), problem: null }
   }

@@ -1,5 +1,6 @@
 // Aligns columns like amtool, which uses Go's tabwriter: a cell ends with a tab, and a column is as wide as its widest cell plus two spaces. Consecutive lines
 // share a column. The text after the last tab of a line does not belong to a column.
+import { largest } from '../../base/extremes.ts'
 
 const padding = 2
 
@@ -11,7 +12,7 @@ export function layOutColumns(text: string): string {
       while (end < to && column < lines[end]!.length - 1) end++
       if (end === start) continue
       const block = lines.slice(start, end).map((line) => line[column]!)
-      const width = Math.max(...block.map(({ cell }) => Array.from(cell).length)) + padding
+      const width = largest(block.map(({ cell }) => Array.from(cell).length)) + padding
       for (const cell of block) cell.width = width
       widen(start, end, column + 1)
       start = end

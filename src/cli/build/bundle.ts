@@ -5,6 +5,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown, type InputOptions, type OutputChunk, type OutputOptions, type PluginContext } from 'rolldown'
+import { appendAll } from '../../base/append-all.ts'
 import { encodePlaces } from '../../ports/node/source-places.ts'
 import { compile } from './compile.ts'
 import { buildUi } from './ui.ts'
@@ -107,7 +108,7 @@ function serverGroups(): { debugName: string; name: (id: string, context: Module
     for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
       if (found.has(id)) continue
       found.add(id)
-      waiting.push(...(context.getModuleInfo(id)?.importedIds ?? []))
+      appendAll(waiting, context.getModuleInfo(id)?.importedIds ?? [])
     }
     return found
   }

@@ -1,6 +1,7 @@
 // Asks every node repeatedly, during the faults, how many samples the clients have written. An answer may be an error, or say that it is incomplete. Any other answer must have all
 // samples that were acknowledged before the question, except for those that a node which is cut off keeps on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { smallest } from '../../base/extremes.ts'
 import { clientMetric, seriesOfClient, type Client } from './client.ts'
 import { clusterStatus, valuesBy } from './node-api.ts'
 import type { Program } from './program.ts'
@@ -66,7 +67,7 @@ export class Asker {
 
   async #ask(node: Program): Promise<void> {
     // A client writes a sample only when the previous one has been acknowledged, so all samples up to this time have been
-    const timeMs = Math.min(...this.#clients.map(({ acknowledged }) => acknowledged.at(-1)!.timeMs))
+    const timeMs = smallest(this.#clients.map(({ acknowledged }) => acknowledged.at(-1)!.timeMs))
     const counts = this.#clients.map(({ name, acknowledged }) => {
       const stored = acknowledged.filter((sample) => sample.timeMs <= timeMs && sample.ackedMs < (this.#storedMs.get(sample.by) ?? 0))
       return [name, stored.length * seriesOfClient] as const

@@ -1,4 +1,5 @@
 // Configurations for the programs of an installation. All intervals are short, so that a minute is enough to see what normally takes an hour.
+import { appendAll } from '../../base/append-all.ts'
 import { discoveryPath, hostNames } from './hosts.ts'
 
 export const scrapeMs = 2_000
@@ -61,7 +62,7 @@ export function natsConfiguration(
     `client_advertise: "127.0.0.1:${doors.client}"`,
     `jetstream { store_dir: ${JSON.stringify(store)}, max_mem: 64MB, max_file: 4GB }`,
   ]
-  if (isLimited) lines.push(...limitedAccount)
+  if (isLimited) appendAll(lines, limitedAccount)
   if (doors.others.length > 0)
     lines.push(
       'cluster {',

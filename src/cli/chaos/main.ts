@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError } from 'commander'
 import { messageOf } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
 import { refusal, runNamed } from './named.ts'
 import { printPage } from './page.ts'
 import { printReport } from './report.ts'
@@ -82,7 +83,7 @@ export async function chaos(argv: readonly string[]): Promise<number> {
   }
   const { names, options } = given
   if (options.list === true) {
-    const width = Math.max(...scenarios.map(({ name }) => name.length))
+    const width = largest(scenarios.map(({ name }) => name.length))
     for (const { name, about, missing } of scenarios) console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
     return 0
   }

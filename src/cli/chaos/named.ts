@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
 import { catchUp, isSettled, until } from './catch-up.ts'
 import { Client, seriesOfClient } from './client.ts'
 import { checkSamples, type Figures } from './findings.ts'
@@ -72,9 +73,9 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, told }: N
     for (const node of nodes) checked.push(await checkSamples(node, clients, range, (problem) => broken.push(problem)))
     figures = {
       acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesOfClient,
-      lost: Math.max(...checked.map(({ lost }) => lost)),
-      wrong: Math.max(...checked.map(({ wrong }) => wrong)),
-      slowestWriteSeconds: Math.max(...clients.map(({ slowestMs }) => slowestMs)) / 1000,
+      lost: largest(checked.map(({ lost }) => lost)),
+      wrong: largest(checked.map(({ wrong }) => wrong)),
+      slowestWriteSeconds: largest(clients.map(({ slowestMs }) => slowestMs)) / 1000,
       catchUpSeconds,
     }
   } catch (thrown) {

@@ -1,5 +1,6 @@
 // Scenarios with faults of the nats-servers of a hive, and of the links between all programs.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { largest } from '../../base/extremes.ts'
 import type { Program } from './program.ts'
 import type { Scenario } from './scenario.ts'
 import { partLimits, whole } from './node-scenarios.ts'
@@ -115,5 +116,5 @@ export const natsScenarios: readonly Scenario[] = [
 async function leaderOf(servers: readonly Program[]): Promise<Program> {
   const text = await (await fetch(`${servers[0]!.url}/jsz?accounts=1&streams=1`)).text()
   const led = servers.map(({ name }) => text.split(new RegExp(`"leader": ?"${name}"`)).length)
-  return servers[led.indexOf(Math.max(...led))]!
+  return servers[led.indexOf(largest(led))]!
 }

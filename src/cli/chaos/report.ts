@@ -1,4 +1,6 @@
 // The report of several scenarios as text: a line for each, and the broken promises.
+import { appendAll } from '../../base/append-all.ts'
+import { largest } from '../../base/extremes.ts'
 import type { Figures } from './findings.ts'
 import type { Result } from './scenario.ts'
 
@@ -31,13 +33,13 @@ export function printReport(results: readonly Result[]): string {
     ['scenario', '', ...titles],
     ...results.map(({ name, broken, figures }) => [name, broken.length === 0 ? 'held' : 'BROKEN', ...cells(figures)]),
   ]
-  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)))
+  const widths = rows[0]!.map((_, column) => largest(rows.map((row) => row[column]!.length)))
   const lines = rows.map((row) =>
     row.map((cell, column) => (column < 2 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!))).join('  '),
   )
   for (const { name, broken, kept } of results) {
     if (broken.length === 0) continue
-    lines.push('', `${name}:`, ...broken.map((problem) => `  ${problem}`))
+    appendAll(lines, ['', `${name}:`, ...broken.map((problem) => `  ${problem}`)])
     if (kept !== '') lines.push(`  logs and data: ${kept}`)
   }
   return lines.join('\n')

@@ -1,6 +1,7 @@
 // Runs a scenario: starts an installation, waits until it works, causes faults, lets it recover, and checks the promises.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
 import { askEveryMs, catchUp, isSettled, until } from './catch-up.ts'
 import { Asker } from './asker.ts'
 import { Client, seriesOfClient } from './client.ts'
@@ -101,16 +102,16 @@ export async function runScenario(
       await sleep(askEveryMs)
     figures = {
       acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesOfClient,
-      lost: Math.max(...checked.map(({ lost }) => lost)),
-      wrong: Math.max(...checked.map(({ wrong }) => wrong)),
+      lost: largest(checked.map(({ lost }) => lost)),
+      wrong: largest(checked.map(({ wrong }) => wrong)),
       silent: asker.silent,
       partial: asker.partial,
-      slowestWriteSeconds: Math.max(...clients.map(({ slowestMs }) => slowestMs)) / 1000,
+      slowestWriteSeconds: largest(clients.map(({ slowestMs }) => slowestMs)) / 1000,
       ...slots,
       ...checkPages(pager, expected),
       catchUpSeconds,
     }
-    broken.unshift(...judge(figures, { ...usualLimits, ...limits }))
+    for (const problem of judge(figures, { ...usualLimits, ...limits }).toReversed()) broken.unshift(problem)
     for (const { refusals, name: client } of clients) for (const refusal of refusals) tell(`client ${client} was refused: ${refusal}`)
   } catch (thrown) {
     tell(`the scenario could not go on: ${messageOf(thrown)}`)

@@ -1,5 +1,6 @@
 // `promhive sim`: simulates whole hives in virtual time, from a seed. Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
 import { Command, CommanderError, InvalidArgumentError } from 'commander'
+import { smallest } from '../../base/extremes.ts'
 import { printFault } from '../../server/simulation/faults.ts'
 import { liveHive, shrink, type HiveLife } from '../../server/simulation/hive-life.ts'
 import { natsAwayPlan, planOf } from '../../server/simulation/plan.ts'
@@ -91,7 +92,7 @@ export async function sim(argv: readonly string[]): Promise<number> {
 /** The planned faults, and the events around the first broken promise. */
 function around({ broken, events }: HiveLife): string[] {
   const times = broken.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
-  const at = times.length > 0 ? Math.min(...times) : Infinity
+  const at = times.length > 0 ? smallest(times) : Infinity
   const near = events.filter((line) => Math.abs(Number.parseFloat(line) - at) < shownSeconds && !line.includes(' planned: '))
   const planned = events.filter((line) => line.includes(' planned: '))
   return [...planned, ...(near.length > 0 ? near : events.filter((line) => !line.includes(' planned: '))).slice(-linesMax)]

@@ -1,4 +1,5 @@
 // `check config`. Source: prometheus cmd/promtool.
+import { appendAll } from '../../base/append-all.ts'
 import { loadConfig } from '../../config/prometheus-config.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { printProblem } from '../../config/problem.ts'
@@ -93,15 +94,18 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
     return matches
   })
   for (const { options: job, discovery } of config.scrapeJobs) {
-    problems.push(...credentialProblems(job.http, `job ${quote(job.jobName)}`, io))
+    appendAll(problems, credentialProblems(job.http, `job ${quote(job.jobName)}`, io))
     for (const section of discovery) {
-      if (section.kind === 'kubernetes') problems.push(...credentialProblems(section.http, `job ${quote(job.jobName)}`, io))
-      problems.push(...targetFileProblems(section, `scrape job ${quote(job.jobName)}`, (group) => jobProblems(job, group), io))
+      if (section.kind === 'kubernetes') appendAll(problems, credentialProblems(section.http, `job ${quote(job.jobName)}`, io))
+      appendAll(
+        problems,
+        targetFileProblems(section, `scrape job ${quote(job.jobName)}`, (group) => jobProblems(job, group), io),
+      )
     }
   }
   config.alertmanagers.forEach(({ discovery }, i) => {
     const check = (group: TargetGroup): string[] => alertmanagerProblems(config.alerting.alertmanagers[i]!, group)
-    for (const section of discovery) problems.push(...targetFileProblems(section, 'alertmanager config', check, io))
+    for (const section of discovery) appendAll(problems, targetFileProblems(section, 'alertmanager config', check, io))
   })
   if (problems.length === 0) for (const warning of likelyMistakes(config, io)) io.print(`  WARNING: ${warning}`)
   return { config, ruleFiles, problems: [...problems, ...staticProblems(config)] }

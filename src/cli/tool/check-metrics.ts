@@ -3,6 +3,7 @@
 import { checkOpenMetrics } from '../../../protocols/exposition/openmetrics-strict.ts'
 import { checkText } from '../../../protocols/exposition/text-strict.ts'
 import { messageOf } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
 import { exitCodes } from './check-io.ts'
 import type { CheckIo, ExitCode } from './check-io.ts'
 import { readFamilies } from './metric-families.ts'
@@ -62,7 +63,7 @@ function printCardinality(families: readonly MetricFamily[], io: CheckIo): void 
     ...rows.map(({ name, series }) => [name, String(series), `${((series / total) * 100).toFixed(2)}%`]),
     ['Total', String(total), '100%'],
   ]
-  const widths = [0, 1, 2].map((column) => Math.max(...cells.map((row) => row[column]!.length)) + 4)
+  const widths = [0, 1, 2].map((column) => largest(cells.map((row) => row[column]!.length)) + 4)
   for (const row of cells) io.print(row.map((cell, column) => cell.padEnd(widths[column]!)).join(''))
 }
 

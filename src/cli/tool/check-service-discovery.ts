@@ -30,7 +30,7 @@ export async function checkServiceDiscovery(
   io: CheckIo,
   ports: Omit<DiscoveryPorts, 'log' | 'metrics' | 'trouble'>,
 ): Promise<ExitCode> {
-  const fail = (...lines: readonly string[]): ExitCode => {
+  const fail = (lines: readonly string[]): ExitCode => {
     for (const line of lines) io.printError(line)
     return exitCodes.failure
   }
@@ -39,18 +39,18 @@ export async function checkServiceDiscovery(
     glob: (pattern) => io.glob(pattern),
     env: () => undefined,
   })
-  if (config === null) return fail(`Cannot load config ${options.configFile}`, ...problems.map((problem) => `  ${printProblem(problem)}`))
+  if (config === null) return fail([`Cannot load config ${options.configFile}`, ...problems.map((problem) => `  ${printProblem(problem)}`)])
   const job = config.scrapeJobs.find((each) => each.options.jobName === options.jobName)
   if (job === undefined) {
     const names = config.scrapeJobs.map((each) => `\t${each.options.jobName}`)
-    return fail(`Job ${options.jobName} not found. Select one of:`, ...names)
+    return fail([`Job ${options.jobName} not found. Select one of:`, ...names])
   }
   let mechanisms: Mechanism[]
   try {
     const all: DiscoveryPorts = { ...ports, log: printingLogger(io), metrics: discoveryMetrics(new MetricsRegistry()), trouble: () => {} }
     mechanisms = job.discovery.map((section) => openMechanism(section, options.jobName, all))
   } catch (thrown) {
-    return fail(`Could not create new discoverer: ${messageOf(thrown)}`)
+    return fail([`Could not create new discoverer: ${messageOf(thrown)}`])
   }
   const groups = await discover(mechanisms, options.timeoutMs, ports)
   io.print(printJson(groups.flatMap((found) => results(job.options, found))))

@@ -4,6 +4,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-answers.ts'
 import { tellGone } from '../../../actors/hive/gone-news.ts'
+import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
 import { exitCodes, type ExitCode } from './check-io.ts'
 import { sleep, toolPorts, type ToolIo } from './tool-io.ts'
@@ -168,7 +169,7 @@ export function printStatus(status: ClusterStatus): string[] {
     `${node.workPercent} %`,
   ])
   const table = [['NODE', 'STATE', 'ZONE', 'ADDRESS', 'SHARDS', 'COPYING', 'WORK'], ...rows]
-  const widths = table[0]!.map((_, column) => Math.max(...table.map((row) => row[column]!.length)))
+  const widths = table[0]!.map((_, column) => largest(table.map((row) => row[column]!.length)))
   const alive = new Set(status.nodes.filter((node) => node.alive).map(({ name }) => name))
   const lost = status.shards.filter(({ ready }) => !ready.some((name) => alive.has(name))).length
   // Older nodes do not report their configuration

@@ -1,5 +1,6 @@
 // `debug pprof|metrics|all`: writes profiles and metrics of a server to an archive. Source: prometheus cmd/promtool/debug.go, archive.go.
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
@@ -40,7 +41,7 @@ export async function debug(subject: DebugSubject, server: string, io: DebugIo):
       io.print(`collecting: ${url}`)
       const body = await get(url)
       const bytes = isProfile ? unzippedProfile(body) : body
-      parts.push(...tarEntry(file, bytes))
+      appendAll(parts, tarEntry(file, bytes))
     }
     io.write(archive, gzipSync(Buffer.concat([...parts, new Uint8Array(1024)])))
     io.print(`Compiling debug information complete, all files written in ${JSON.stringify(archive)}.`)

@@ -1,4 +1,5 @@
 // Finds problems in names, labels and help texts of metrics. Source: prometheus/client_golang promlint.
+import { appendAll } from '../../base/append-all.ts'
 import { compareText, labelPairs, labelsKey } from '../../model/labels.ts'
 import type { MetricFamily } from './metric-families.ts'
 
@@ -43,7 +44,7 @@ function problemsOf({ name, type, help, metrics }: MetricFamily): string[] {
   const isTotal = name.endsWith('_total')
   if (type === 'counter' && !isTotal) out.push('counter metrics should have "_total" suffix')
   else if (!untyped && type !== 'counter' && isTotal) out.push('non-counter metrics should not have "_total" suffix')
-  if (!untyped) out.push(...reservedProblems(name, type, metrics))
+  if (!untyped) appendAll(out, reservedProblems(name, type, metrics))
   const lower = name.toLowerCase()
   if (!untyped && (lower.includes(`_${type}_`) || lower.endsWith(`_${type}`))) {
     out.push(`metric name should not include type '${type}'`)
@@ -57,7 +58,7 @@ function problemsOf({ name, type, help, metrics }: MetricFamily): string[] {
   }
   const words = lower.split('_').slice(1)
   for (const word of words) if (abbreviations.has(word)) out.push('metric names should not contain abbreviated units')
-  out.push(...duplicates(metrics))
+  appendAll(out, duplicates(metrics))
   return out
 }
 

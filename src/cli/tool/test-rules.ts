@@ -1,4 +1,5 @@
 // `test rules`: evaluates rules over the series in test files, and compares alerts and query results. Source: prometheus cmd/promtool/unittest.go.
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
@@ -80,7 +81,7 @@ export async function testRules(files: readonly string[], options: TestRulesOpti
 }
 
 async function testFile(file: string, suite: JunitSuite, options: TestRulesOptions, io: CheckIo): Promise<readonly string[]> {
-  const abort = (...errors: string[]): string[] => {
+  const abort = (errors: string[]): string[] => {
     suite.errors++
     junitCase(suite, 'unknown', false).error = errors.join('\n')
     return errors
@@ -88,10 +89,10 @@ async function testFile(file: string, suite: JunitSuite, options: TestRulesOptio
   const unread: ConfigProblem[] = []
   const source = readText(file, io, unread)
   const parsed = source === null ? unread : parseRuleTestFile(source, file)
-  if (isProblems(parsed)) return abort(...parsed.map(printProblem))
+  if (isProblems(parsed)) return abort(parsed.map(printProblem))
   const order = new Map<string, number>()
   for (const [i, name] of parsed.group_eval_order.entries()) {
-    if (order.has(name)) return abort(`group name repeated in evaluation order: ${name}`)
+    if (order.has(name)) return abort([`group name repeated in evaluation order: ${name}`])
     order.set(name, i)
   }
   const intervalMs = parsed.evaluation_interval === 0 ? 60_000 : parsed.evaluation_interval
@@ -116,8 +117,8 @@ async function testFile(file: string, suite: JunitSuite, options: TestRulesOptio
     if (options.debug)
       io.printError(`DEBUG: Test ${name} finished, took ${printGoDuration(BigInt(Math.round((options.monotonicMs() - started) * 1e6)))}`)
     suite.failures += found.length
-    testCase.failures.push(...found)
-    errors.push(...found)
+    appendAll(testCase.failures, found)
+    appendAll(errors, found)
   }
   return errors
 }
@@ -194,7 +195,7 @@ class GroupTest {
       const { groups, problems } =
         source === null ? { groups: [], problems: unread } : parseRuleFile(source, file, { ...ruleChecks(features), ignoreUnknownFields })
       if (problems.length > 0) {
-        this.#errors.push(...problems.map(printProblem))
+        appendAll(this.#errors, problems.map(printProblem))
         return null
       }
       for (const group of groups) found.set(groupKey(group), group)
@@ -246,7 +247,7 @@ class GroupTest {
             failures.push(`    rule: ${rule.name}, time: ${printGoDuration(BigInt(timeMs) * 1_000_000n)}, err: ${rule.lastError}`)
           }
         }
-        this.#errors.push(...failures)
+        appendAll(this.#errors, failures)
         if (failures.length > 0) return false
       }
       // A test with a time between two evaluations uses the earlier one

@@ -1,5 +1,6 @@
 // `tsdb analyze`. Source: prometheus cmd/promtool/tsdb.go.
 import { utf8Bytes } from '../../base/bytes.ts'
+import { largest } from '../../base/extremes.ts'
 import { compareText } from '../../model/labels.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -171,7 +172,7 @@ function printDistribution(what: string, data: readonly number[], total: number,
   print(`${what} (min/avg/max): ${least}/${Math.floor(sum / sorted.length)}/${most}`)
   const left = String(end).length
   const right = String(end + step).length
-  const width = String(Math.max(...buckets)).length
+  const width = String(largest(buckets)).length
   buckets.forEach((count, i) => {
     const from = String(i * step + start + 1).padStart(left)
     const to = String((i + 1) * step + start).padStart(right)

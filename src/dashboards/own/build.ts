@@ -1,4 +1,5 @@
 // Builds built-in dashboards in the format of Grafana's files, so that they are drawn like all others, and Grafana can open them.
+import { appendAll } from '../../base/append-all.ts'
 import type { Json } from '../json.ts'
 
 type Panel = Readonly<{
@@ -81,7 +82,7 @@ export function dashboard({ uid, title, description, tags, variables, rows, from
       lowest = Math.max(lowest, top + h)
     }
     top = lowest
-    panels.push(...(row.isCollapsed === true ? [{ ...header, panels: own }] : [{ ...header, panels: [] }, ...own]))
+    appendAll(panels, row.isCollapsed === true ? [{ ...header, panels: own }] : [{ ...header, panels: [] }, ...own])
   }
   return {
     uid,

@@ -1,4 +1,5 @@
 // The basis of mechanisms that regularly request all objects from an HTTP API.
+import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
@@ -116,7 +117,7 @@ export async function allPages<T>(
   const found: T[] = []
   for (let token = ''; ;) {
     const { items, next } = await page(token)
-    found.push(...listOf(items))
+    appendAll(found, listOf(items))
     if (next === undefined || next === null || next === '') return found
     if (next === token) throw new PromhiveError('DISCOVERY', 'the server gives the same page again and again')
     token = next

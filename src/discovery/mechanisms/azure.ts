@@ -1,4 +1,5 @@
 // Virtual machines of Azure, including those in scale sets. Source: prometheus discovery/azure.
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { always, duration, field, int, secret, text } from '../../config/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
@@ -96,7 +97,7 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
       const found: T[] = []
       for (let url = `${path}?api-version=${computeVersion}${more}`; url !== '';) {
         const page = await api.json<Page<T>>(url, { headers })
-        found.push(...listIn<T>(page, 'value'))
+        appendAll(found, listIn<T>(page, 'value'))
         url = page.nextLink ?? ''
       }
       return found

@@ -2,6 +2,7 @@
 //
 //   catalog/services ──new service──▶ health/service/NAME, requested repeatedly ──▶ the group of the service
 //          └──service removed──▶ its requests end, and its group is empty
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { decodeText, parseJsonText } from '../../base/text-file.ts'
@@ -186,7 +187,7 @@ function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts):
     /** Services of the first catalog that have not answered yet, and the groups of the others: all first groups are emitted together. */
     const silent = new Set<string>()
     let held: TargetGroup[] | null = []
-    const say = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : void held.push(...groups))
+    const say = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))
     const answered = (name: string): void => {
       if (!silent.delete(name) || silent.size > 0 || held === null) return
       const first = held

@@ -1,4 +1,5 @@
 // Droplets and database clusters of DigitalOcean. Source: prometheus discovery/digitalocean.
+import { appendAll } from '../../base/append-all.ts'
 import { always, duration, int, oneOf, type Schema } from '../../config/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { isNull } from '../../yaml/scalar.ts'
@@ -61,7 +62,7 @@ async function pages<T>(api: Api, what: string): Promise<T[]> {
   const found: T[] = []
   for (let page = 1; ; page++) {
     const answer: Page & Readonly<Record<string, unknown>> = await api.json(`${base}/${what}?page=${page}&per_page=200`)
-    found.push(...listIn<T>(answer, what))
+    appendAll(found, listIn<T>(answer, what))
     if ((answer.links?.pages?.next ?? '') === '') return found
   }
 }

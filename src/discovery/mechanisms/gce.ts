@@ -1,4 +1,5 @@
 // Instances of Google Compute Engine. Source: prometheus discovery/gce.
+import { appendAll } from '../../base/append-all.ts'
 import { always, duration, field, int, text } from '../../config/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { googleLogin } from '../google/login.ts'
@@ -52,7 +53,7 @@ function open(options: GceDiscovery, config: string, ports: DiscoveryPorts): Mec
       const parameters = Object.entries({ filter, pageToken: next }).filter(([, value]) => value !== '')
       const query = parameters.length === 0 ? '' : `?${new URLSearchParams(parameters).toString()}`
       const page = await api.json<Readonly<{ items?: readonly Instance[]; nextPageToken?: string }>>(url + query, { headers })
-      for (const instance of listOf(page.items)) targets.push(...targetOf(instance, project, port, tagSeparator))
+      for (const instance of listOf(page.items)) appendAll(targets, targetOf(instance, project, port, tagSeparator))
       next = page.nextPageToken ?? ''
     } while (next !== '')
     return targets

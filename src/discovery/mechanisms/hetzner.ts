@@ -1,4 +1,5 @@
 // Servers of Hetzner: cloud servers, and dedicated ones (Robot). Source: prometheus discovery/hetzner.
+import { appendAll } from '../../base/append-all.ts'
 import { always, duration, field, int, oneOf, text } from '../../config/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
@@ -53,7 +54,7 @@ async function pages<T>(api: Api, what: string, query = ''): Promise<T[]> {
   const found: T[] = []
   for (let page: number | null = 1; page !== null;) {
     const answer: Page & Readonly<Record<string, unknown>> = await api.json(`${cloud}/${what}?page=${page}&per_page=50${query}`)
-    found.push(...listIn<T>(answer, what))
+    appendAll(found, listIn<T>(answer, what))
     page = answer.meta?.pagination?.next_page ?? null
   }
   return found

@@ -1,4 +1,5 @@
 // Servers of an IONOS data center. Source: prometheus discovery/ionos.
+import { appendAll } from '../../base/append-all.ts'
 import { always, duration, int, text } from '../../config/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
@@ -39,7 +40,7 @@ function open(options: IonosDiscovery, config: string, ports: DiscoveryPorts): M
       const answer = await api.json<Answer>(`${url}?depth=3&limit=${pageServers}&offset=${offset}`)
       // for a data center without servers, the answer has an id but no items
       const items = answer.id === undefined ? listIn<Server>(answer, 'items') : listOf(answer.items)
-      for (const server of items) targets.push(...targetOf(server, answer.id, options.port))
+      for (const server of items) appendAll(targets, targetOf(server, answer.id, options.port))
       if (items.length < pageServers) return targets
     }
   })

@@ -1,4 +1,5 @@
 // Instances of Linode and their addresses. Source: prometheus discovery/linode.
+import { appendAll } from '../../base/append-all.ts'
 import { always, duration, field, int, text } from '../../config/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
@@ -75,7 +76,7 @@ async function pages<T>(api: Api, url: string, region: string): Promise<T[]> {
     const answer = await api.json<Readonly<{ data?: readonly T[] | null; pages?: number }>>(`${url}?page=${page}&page_size=500`, {
       headers,
     })
-    found.push(...listIn<T>(answer, 'data'))
+    appendAll(found, listIn<T>(answer, 'data'))
     if (page >= (answer.pages ?? 1)) return found
   }
 }

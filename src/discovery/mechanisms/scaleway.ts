@@ -1,4 +1,5 @@
 // Instances and bare-metal servers of Scaleway. Source: prometheus discovery/scaleway.
+import { appendAll } from '../../base/append-all.ts'
 import { address, always, duration, field, filePath, int, list, oneOf, secret, text } from '../../config/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
@@ -91,7 +92,7 @@ async function pages<T>(api: Api, url: string, name: string, parameters: readonl
     const answer = await api.request(`${url}?${query.toString()}`)
     const body = parseJson<Readonly<Record<string, unknown>>>(answer.body, url)
     const items = listIn<T>(body, name)
-    found.push(...items)
+    appendAll(found, items)
     const total = Number(answer.headers['x-total-count'] ?? body['total_count'] ?? 0)
     if (items.length === 0 || found.length >= total) return found
   }

@@ -1,4 +1,5 @@
 // Logs in to Keystone, version 3, which returns a token and a catalog with the URLs of all services.
+import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Secret } from '../../base/secret.ts'
 import { listIn, listOf, type Api } from '../mechanisms/api.ts'
@@ -88,7 +89,7 @@ export function openstackLogin(
               session = null // the token may have been revoked
               throw thrown
             })
-          found.push(...listIn<T>(page, name))
+          appendAll(found, listIn<T>(page, name))
           const links = listOf(page[`${name}_links`] as readonly Readonly<{ rel: string; href: string }>[] | undefined)
           url = links.find(({ rel }) => rel === 'next')?.href
         }

@@ -3,6 +3,7 @@
 //
 //   datagram ─▶ lost, cut, or delivered after a delay of its own: packets may overtake each other, and some arrive twice
 //   stream   ─▶ bytes in order; a cut holds them back until it is restored, when TCP sends them again, or until one side gives up
+import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../clock.ts'
@@ -253,7 +254,7 @@ class End implements Stream {
       if (!this.peer.#isDone()) this.peer.fail('write: connection reset by peer')
       return
     }
-    if (this.#arrived.at(-1) !== null) this.#arrived.push(...all)
+    if (this.#arrived.at(-1) !== null) appendAll(this.#arrived, all)
     this.#wakeUp()
   }
   #isDone(): boolean {

@@ -1,5 +1,6 @@
 import { Gaps } from '../../../actors/storage-shard/gaps.ts'
 import { operations } from '../../../actors/storage-shard/operations.ts'
+import { largest, smallest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../storage/storage.ts'
 
@@ -18,14 +19,14 @@ export async function localStartMs(
     holders.askAll(operations.blocks, null, undefined, gaps()),
     holders.askAll(operations.status, null, undefined, gaps()),
   ])
-  const heads = Math.min(...statuses.map(({ minTime }) => minTime))
+  const heads = smallest(statuses.map(({ minTime }) => minTime))
   return Math.max(leavingMs, wholeFromMs(metas.flat(), Math.min(heads, clock.nowMs())))
 }
 
 /** Time of the oldest sample of this server, or of the whole hive; Infinity: there is none. Throws UNAVAILABLE where a part of the hive does not answer. */
 export async function oldestSampleMs({ holders }: Pick<Storage, 'holders'>): Promise<number> {
   const statuses = await holders.askAll(operations.status, null)
-  return Math.min(...statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))
+  return smallest(statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))
 }
 
 /** @param headsFromMs time of the oldest sample that is not in a block. */
@@ -33,9 +34,9 @@ export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[],
   if (metas.length === 0) return headsFromMs
   const byShard = Map.groupBy(metas, (meta) => String((meta['promhive'] as { shard?: number } | undefined)?.shard ?? ''))
   const firsts = Array.from(byShard.values(), (blocks) => blocks.reduce((a, b) => (Number(a['minTime']) <= Number(b['minTime']) ? a : b)))
-  const oldest = Math.min(...firsts.map((meta) => Number(meta['minTime'])))
+  const oldest = smallest(firsts.map((meta) => Number(meta['minTime'])))
   // A shard whose first series came later has lost nothing. Only blocks that overlap the oldest ones show where retention has removed something
-  const oldestEnd = Math.max(...firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])))
+  const oldestEnd = largest(firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])))
   const ragged = firsts.map((meta) => Number(meta['minTime'])).filter((start) => start < oldestEnd)
-  return Math.min(Math.max(...ragged), Math.max(oldest, headsFromMs))
+  return Math.min(largest(ragged), Math.max(oldest, headsFromMs))
 }

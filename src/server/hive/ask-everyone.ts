@@ -2,6 +2,7 @@
 // are small enough for the NATS servers.
 //
 //   subject   status.‹node number›.‹channel›
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { compareText, labelsKey } from '../../model/labels.ts'
@@ -96,7 +97,7 @@ export function askEveryone({ bus, membership, ask, logger }: EveryoneParts): Re
     const items: unknown[] = []
     try {
       const pieces: AsyncIterable<BusMessage> = bus.stream(subject(node, channel), { body: question }, deadlineMs)
-      for await (const { body } of pieces) items.push(...(body as readonly unknown[]))
+      for await (const { body } of pieces) appendAll(items, body as readonly unknown[])
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const name = membership.table.nodes.find(({ number }) => number === node)?.name

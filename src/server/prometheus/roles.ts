@@ -4,6 +4,7 @@
 //   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
 import { messageOf } from '../../base/errors.ts'
+import { smallest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { Tracer } from '../../base/span.ts'
@@ -138,7 +139,7 @@ export class Roles {
       localStartMs: async () => {
         const blocks = (await storage.holders.askAll(operations.blocks, null)).flat()
         // The first block may begin before its samples do. Without blocks, nothing is known to be complete
-        return Math.min(clock.nowMs(), ...blocks.map((meta) => Number(meta['minTime']))) + storage.chunkRangeMs * 2
+        return Math.min(clock.nowMs(), smallest(blocks.map((meta) => Number(meta['minTime'])))) + storage.chunkRangeMs * 2
       },
     })
     this.queries = new QueryService({

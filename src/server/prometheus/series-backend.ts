@@ -1,6 +1,7 @@
 // Answers requests for series, labels, exemplars and storage statistics: asks all storage workers, and merges their answers.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
+import { largest, smallest } from '../../base/extremes.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../model/labels.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
@@ -141,8 +142,8 @@ export async function tsdbStatus(holders: SeriesHolders, limit: number): Promise
     holders.askAll(operations.status, null),
     cardinalityOfAll((question) => holders.askAll(operations.cardinality, question), limit),
   ])
-  const minTime = Math.min(...statuses.map((status) => status.minTime))
-  const maxTime = Math.max(...statuses.map((status) => status.maxTime))
+  const minTime = smallest(statuses.map((status) => status.minTime))
+  const maxTime = largest(statuses.map((status) => status.maxTime))
   return {
     numSeries: sum(statuses, (status) => status.series),
     numLabelPairs: sum(statuses, (status) => status.labelPairs),

@@ -1,6 +1,7 @@
 // Simulates a hive for a while, with everything drawn from a seed. Faults happen, then all of them end, and the promises are checked from outside.
 //
 //   0 s ─ nodes and Alertmanagers start ─ 15 s ─ faults ─ 65 s ─ healed, hosts are scraped, clients write and read ─ 105 s: judged
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { seededRng } from '../../base/rng.ts'
 import { alertmanagers, hosts } from './configuration.ts'
@@ -56,7 +57,7 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
-    broken.push(...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver)))
+    appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver))])
   } catch (thrown) {
     broken.push({
       promise: `the simulation cannot go on: ${thrown instanceof Error ? thrown.stack : messageOf(thrown)}`,

@@ -1,5 +1,6 @@
 // Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so a shard whose series have all ended keeps its last
 // samples in the head. Such heads are written to blocks of their own, which only the copies read: ‹data›/promhive/ended/‹ULID›/.
+import { largest, smallest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock, sweepUnfinished } from '../../tsdb/block/directory.ts'
@@ -35,7 +36,7 @@ export class EndedHeads {
   async write(heads: readonly HeadState[]): Promise<WrittenHeads> {
     const { options, disk, clock, workers } = this.#parts
     // one sample with a time in the future must not make all other shards look old
-    const newestMs = Math.min(clock.nowMs(), Math.max(...heads.map((head) => head.newestMs)))
+    const newestMs = Math.min(clock.nowMs(), largest(heads.map((head) => head.newestMs)))
     const settledMs = newestMs - options.chunkRangeMs * behindPart
     const before = this.#before
     this.#before = new Map(heads.map((head) => [head.shard, head.newestMs]))
@@ -53,7 +54,7 @@ export class EndedHeads {
     }
     return {
       ended: ended.length,
-      headFromMs: Math.min(...live.map(({ fromMs }) => fromMs), ended.length > 0 ? settledMs : Infinity),
+      headFromMs: Math.min(smallest(live.map(({ fromMs }) => fromMs)), ended.length > 0 ? settledMs : Infinity),
       // the names of a copy's parts are relative to the data directory
       blocks: names.map((ulid) => ({ ...readMeta(disk, `${directory}/${ulid}`), ulid: `${place}/${ulid}` })),
     }

@@ -1,4 +1,5 @@
 // Metrics of the storage with Prometheus' names, from the status of the storage workers and the log.
+import { largest, smallest } from '../../base/extremes.ts'
 import type { MetricFamily, MetricKind, MetricSample } from '../../base/metrics.ts'
 import type { WorkerStatus } from '../../../actors/storage-shard/worker-protocol.ts'
 import { operations } from '../../../actors/storage-shard/operations.ts'
@@ -15,9 +16,9 @@ export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> 
   const sum = (of: (worker: WorkerStatus) => number): number => workers.reduce((total, worker) => total + of(worker), 0)
   const total = (field: number): number => sum((worker) => worker.totals[field] ?? 0)
   const histograms = sum((worker) => worker.histogramsAppended)
-  const minTime = Math.min(...workers.map((worker) => worker.minTime))
-  const maxTime = Math.max(...workers.map((worker) => worker.maxTime))
-  const lowestTime = Math.min(minTime, ...workers.map((worker) => worker.blocksFromMs))
+  const minTime = smallest(workers.map((worker) => worker.minTime))
+  const maxTime = largest(workers.map((worker) => worker.maxTime))
+  const lowestTime = Math.min(minTime, smallest(workers.map((worker) => worker.blocksFromMs)))
   const log = storage.logFiles.size()
   const byType = (floats: number, native: number): MetricSample[] => [
     { suffix: '', labels: ['type', 'float'], value: floats },
@@ -179,7 +180,7 @@ export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> 
       'gauge',
       'prometheus_tsdb_exemplar_last_exemplars_timestamp_seconds',
       'The timestamp of the oldest exemplar stored in circular storage. Useful to check for what timerange the current exemplar buffer limit allows. This usually means the last timestampfor all exemplars for a typical setup. This is not true though if one of the series timestamp is in future compared to rest series.',
-      finite(Math.min(...workers.map((worker) => worker.exemplarsFromMs))) / 1000,
+      finite(smallest(workers.map((worker) => worker.exemplarsFromMs))) / 1000,
     ],
     ['gauge', 'prometheus_tsdb_data_replay_duration_seconds', 'Time taken to replay the data on disk.', storage.openedMs / 1000],
     ['gauge', 'prometheus_tsdb_wal_segment_current', 'Write log segment index that TSDB is currently writing to.', log.lastSegment],

@@ -1,4 +1,5 @@
 // Merges the chunks that several blocks have of one series. Chunks that overlap no other chunk and have lost no sample stay as they are.
+import { appendAll } from '../../base/append-all.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { covers, type Interval, overlapsAny } from '../block/intervals.ts'
@@ -31,7 +32,7 @@ export function mergeChunks(chunks: readonly ChunkData[]): ChunkData[] {
     else {
       group.sort((a, b) => a.rank - b.rank)
       mergeSamples(group.map(({ chunk }) => chunk))
-      out.push(...encodeChunks(merged))
+      appendAll(out, encodeChunks(merged))
     }
     i = next
   }

@@ -1,4 +1,5 @@
 // Merges several blocks into one, series by series. Memory is bounded by one series and the label strings of the new block.
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import { compareLabels, type Labels } from '../../model/labels.ts'
@@ -82,7 +83,7 @@ export function* mergedSeries(
     for (const cursor of cursors) {
       if (cursor.current === null || compareLabels(cursor.current, labels) !== 0) continue
       sources++
-      chunks.push(...cursor.chunks(minTime, maxTime))
+      appendAll(chunks, cursor.chunks(minTime, maxTime))
       cursor.advance()
     }
     if (chunks.length > 0) yield { labels, chunks: sources === 1 ? chunks : mergeChunks(chunks) }

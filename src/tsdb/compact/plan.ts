@@ -1,4 +1,5 @@
 // Plans which blocks are compacted next, and which are deleted. Takes descriptions of blocks and returns names. Source: prometheus tsdb/compact.go, tsdb/db.go.
+import { largest, smallest } from '../../base/extremes.ts'
 import { type BlockMeta, blockHints } from '../block/meta.ts'
 
 /** Lengths of blocks: the shortest, then each three times as long as the previous one, up to the longest allowed. */
@@ -118,11 +119,11 @@ export function mergedDescription(parents: readonly BlockMeta[]): Pick<BlockMeta
   const [first] = parents
   const sameShard = parents.every(({ shard }) => shard?.shard === first?.shard?.shard && shard?.generation === first?.shard?.generation)
   return {
-    minTime: Math.min(...parents.map((meta) => meta.minTime)),
-    maxTime: Math.max(...parents.map((meta) => meta.maxTime)),
+    minTime: smallest(parents.map((meta) => meta.minTime)),
+    maxTime: largest(parents.map((meta) => meta.maxTime)),
     shard: sameShard ? (first?.shard ?? null) : null,
     compaction: {
-      level: Math.max(...parents.map((meta) => meta.compaction.level)) + 1,
+      level: largest(parents.map((meta) => meta.compaction.level)) + 1,
       sources: [...new Set(parents.flatMap((meta) => meta.compaction.sources))].sort(),
       deletable: false,
       failed: false,

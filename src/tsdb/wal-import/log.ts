@@ -6,6 +6,7 @@
 // A record is compressed as a whole, and is always within one segment.
 import { crc32c } from '../../base/crc32c.ts'
 import { messageOf, type PromhiveError } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
 import { limits } from '../../base/limits.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { corrupt } from '../block/corrupt.ts'
@@ -35,7 +36,7 @@ export function segmentPaths(disk: Disk, directory: string, from = 0): string[] 
 export function logSegments(disk: Disk, directory: string): string[] {
   const checkpoints = disk.list(directory).flatMap((name) => (/^checkpoint\.\d+$/.test(name) ? [Number(name.slice(11))] : []))
   if (checkpoints.length === 0) return segmentPaths(disk, directory)
-  const last = Math.max(...checkpoints)
+  const last = largest(checkpoints)
   const name = disk.list(directory).find((entry) => /^checkpoint\.\d+$/.test(entry) && Number(entry.slice(11)) === last)!
   return [...segmentPaths(disk, `${directory}/${name}`), ...segmentPaths(disk, directory, last + 1)]
 }

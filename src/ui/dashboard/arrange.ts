@@ -1,5 +1,6 @@
 // Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping panels are moved.
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
+import { largest } from '../extremes.ts'
 import type { Held, Scope } from './variables.ts'
 
 /** Position and size: column (of 24), line, width, height. */
@@ -37,7 +38,7 @@ export function arranged(panels: readonly PanelData[], scope: Scope): Readonly<{
       count += room.length
       if (room.length === 0 && all.length > 0) continue
       const placed = withoutOverlaps(room)
-      const height = Math.max(0, ...placed.map(({ place: [, y, , h] }) => y + h))
+      const height = Math.max(0, largest(placed.map(({ place: [, y, , h] }) => y + h)))
       sections.push({ key: `${at}${copy.key}`, row: group.row, scope: copy.scope, panels: placed, height })
     }
   }
@@ -83,7 +84,7 @@ function withoutOverlaps(panels: readonly Placed[]): readonly Placed[] {
       const width = Math.max(1, Math.min(columns, Math.round(one.place[2])))
       const x = Math.max(0, Math.min(columns - width, Math.round(one.place[0])))
       const height = Math.max(1, Math.min(200, Math.round(one.place[3])))
-      const y = Math.max(...free.slice(x, x + width))
+      const y = largest(free.slice(x, x + width))
       free.fill(y + height, x, x + width)
       return { ...one, place: [x, y, width, height] as const }
     })

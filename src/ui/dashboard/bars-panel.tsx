@@ -1,4 +1,5 @@
 // Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
+import { largest } from '../extremes.ts'
 import { visible } from './colors.ts'
 import { rangeOf, shownValue, singlesOf, type Item } from './fields.ts'
 import type { PanelProps } from './panel-props.ts'
@@ -13,7 +14,7 @@ const barsMax = 100
 function Bars({ bars, count }: { bars: readonly Bar[]; count: number }) {
   const colors = usePageColors()
   const numbers = bars.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : []))
-  const most = Math.max(0, ...numbers)
+  const most = Math.max(0, largest(numbers))
   return (
     <div class="bars" tabIndex={0} role="group" aria-label="Values">
       {bars.map(({ name, value, item }, i) => {

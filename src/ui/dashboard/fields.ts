@@ -39,7 +39,7 @@ export function compares(value: Cell, op: string, other: number): boolean {
 
 export function lookOf({ field: all, overrides }: Pick<PanelData, 'field' | 'overrides'>, field: Field, frame: Frame): FieldData {
   const own = overrides.filter((one) => isMeant(one, field, frame))
-  return own.length === 0 ? all : Object.assign({}, all, ...own.map((one) => one.field))
+  return own.reduce((merged, one) => ({ ...merged, ...one.field }), all)
 }
 
 export type Range = Readonly<{ min: number; max: number }>

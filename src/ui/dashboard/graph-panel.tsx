@@ -1,6 +1,7 @@
 // Draws lines, areas, bars and points over time. All graphs of a page share the pointer and the zoom.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
+import { largest } from '../extremes.ts'
 import { timeText } from '../text.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from '../parts/canvas.ts'
 import { Legend } from './legend.tsx'
@@ -162,7 +163,7 @@ function optionsOf(
       show: look.axis !== 'hidden',
       ...(i > 0 && { grid: { show: false } }),
       ...(look.axisLabel !== undefined && { label: look.axisLabel, labelSize: 18, labelFont: '11px system-ui, sans-serif' }),
-      size: (_self, texts) => 20 + 6.6 * Math.max(3, ...(texts ?? []).map((text) => text.length)),
+      size: (_self, texts) => 20 + 6.6 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
       // For binary units, the ticks are powers of two
       ...(isBinary(look.unit) && { incrs: powersOfTwo }),
       values: (_self, ticks) => axisTexts(ticks, look),

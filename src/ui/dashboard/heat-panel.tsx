@@ -1,6 +1,7 @@
 // Draws the distribution of values over time: the darker a cell, the more values it has. Cells are the buckets in the result, or are counted here.
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
+import { largest } from '../extremes.ts'
 import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../parts/canvas.ts'
 import type { Item } from './fields.ts'
 import { joined } from './frames.ts'
@@ -103,7 +104,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
           },
           {
             ...axis,
-            size: (_self, texts) => 20 + 6.6 * Math.max(6, ...(texts ?? []).map((text) => text.length)),
+            size: (_self, texts) => 20 + 6.6 * Math.max(6, largest((texts ?? []).map((text) => text.length))),
             splits: () => rows.flatMap((_, i) => (i % every === 0 ? [i + 1] : [])),
             values: (_self, ticks) => ticks.map((tick) => rows[tick - 1]?.name.slice(0, 24) ?? ''),
           },

@@ -1,5 +1,6 @@
 // Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
 import type { FieldData } from '../../../protocols/http/dashboards.ts'
+import { largest, smallest } from '../extremes.ts'
 import type { Theme } from './colors.ts'
 import { colorFor, rangeOf, type Item } from './fields.ts'
 import { joined } from './frames.ts'
@@ -85,7 +86,9 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
 export function axisRange(look: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
   const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
   let [low, high] =
-    finite.length === 0 ? [0, 1] : [Math.min(...finite, ...(hasGround ? [0] : [])), Math.max(...finite, ...(hasGround ? [0] : []))]
+    finite.length === 0
+      ? [0, 1]
+      : [Math.min(smallest(finite), smallest(hasGround ? [0] : [])), Math.max(largest(finite), largest(hasGround ? [0] : []))]
   if (look.axisMin !== undefined) low = Math.min(low, look.axisMin)
   if (look.axisMax !== undefined) high = Math.max(high, look.axisMax)
   if (low === high) [low, high] = low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]

@@ -59,7 +59,7 @@ function nodesOf(parent: Node, scope: Scope, time: string, built: Built, depth =
     }
     // The page has its own headings of higher levels
     const shown = /^h[1-6]$/.test(name) ? 'h4' : name
-    if (kept.has(name)) return h(shown, { key: i }, ...(['br', 'hr'].includes(name) ? [] : inside)) as VNode
+    if (kept.has(name)) return h(shown, { key: i }, ['br', 'hr'].includes(name) ? null : inside) as VNode
     return name === 'div' || name === 'center' ? <div key={i}>{inside}</div> : <Fragment key={i}>{inside}</Fragment>
   })
 }

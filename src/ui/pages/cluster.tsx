@@ -1,5 +1,6 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far copies are behind the log.
 import type { ClusterNodeStatus, ClusterStatus, ShardCopyStatus } from '../../../protocols/http/cluster-answers.ts'
+import { largest } from '../extremes.ts'
 import { isHive, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { Facts, Problem, State } from '../parts/elements.tsx'
@@ -89,7 +90,7 @@ function Nodes({ nodes, copies }: { nodes: readonly ClusterNodeStatus[]; copies:
 }
 
 function behindText(copies: readonly ShardCopyStatus[]): string {
-  const most = Math.max(0, ...copies.map(({ behind }) => behind))
+  const most = Math.max(0, largest(copies.map(({ behind }) => behind)))
   return most < behindMin ? 'level' : `${countText(most)} records`
 }
 

@@ -5,6 +5,7 @@ import { useMemo, useState } from 'preact/hooks'
 import { serves, useAddress, useParameter } from '../address.ts'
 import { deliveries, fateOf, fates, lostMessages, regrouped, type Fate, type SentAlert, type SentGroup } from '../alerts-of-alertmanager.ts'
 import { nowMs } from '../clock.ts'
+import { smallest } from '../extremes.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { alertmanagerPath } from '../where-alertmanagers-are.ts'
@@ -204,7 +205,7 @@ function AlertsOfGroup({ group, alerts, known }: Readonly<{ group: SentGroup; al
 const keyOf = (receiver: string, labels: LabelSet): string =>
   JSON.stringify([receiver, Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))])
 
-const worstOf = (alerts: readonly SentAlert[]): number => Math.min(...alerts.map(({ labels }) => rankOf(labels)))
+const worstOf = (alerts: readonly SentAlert[]): number => smallest(alerts.map(({ labels }) => rankOf(labels)))
 
 function untilText(time: string): string {
   const ms = Date.parse(time) - nowMs()

@@ -1,6 +1,7 @@
 // /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a panel
 // with several expressions repeats g0.expr.
 import { go, useAddress } from '../address.ts'
+import { largest } from '../extremes.ts'
 import { useLater } from '../later.ts'
 import { Panel, type PanelValues } from './parts/query-panel.tsx'
 import { Button } from '../parts/elements.tsx'
@@ -45,7 +46,7 @@ export default function QueryPage() {
           remove={panels.length > 1 ? () => remove(panel) : null}
         />
       ))}
-      <Button onClick={() => set(Math.max(...panels) + 1, { expr: '' })}>+ Add a panel</Button>
+      <Button onClick={() => set(largest(panels) + 1, { expr: '' })}>+ Add a panel</Button>
     </>
   )
 }

@@ -1,6 +1,7 @@
 // Draws native histograms over time, for all series together: the darker a cell, the larger its share of the observations at that time.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
+import { largest } from '../extremes.ts'
 import { boundsOf, columnsOf, decadesOf, quantileOf, type Column } from '../histograms.ts'
 import type { Answered } from '../pages/parts/query-answers.ts'
 import { shortNumber, timeText } from '../text.ts'
@@ -17,7 +18,7 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
     const box = place.current
     if (box === null || columns.length === 0) return
     const { low, high, isLog } = boundsOf(columns)
-    const most = Math.max(...columns.flatMap(({ fields }) => fields.map(({ count }) => count)))
+    const most = largest(columns.flatMap(({ fields }) => fields.map(({ count }) => count)))
     const axis = { stroke: colorNamed('quiet'), grid: { stroke: colorNamed('rule'), width: 1 }, ticks: { stroke: colorNamed('rule') } }
     const halfMs = answer.stepMs / 2
     const within = (value: number): number => Math.max(low, Math.min(high, value))

@@ -1,6 +1,7 @@
 // Draws lines over time with uPlot. Can also show a threshold, marked periods, and points that open something.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
+import { largest, smallest } from '../extremes.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
 import { ticksWithUnit, valueText } from '../values.ts'
 import type { Columns } from '../columns.ts'
@@ -234,7 +235,7 @@ function rangeOf(
 function roomyRange(min: number | null, max: number | null, threshold: number | null, fromZero: boolean): [number, number] {
   const all = [min, max, threshold].filter((value) => value !== null && Number.isFinite(value)) as number[]
   if (all.length === 0) return [0, 1]
-  const [low, high] = [Math.min(...all, ...(fromZero ? [0] : [])), Math.max(...all)]
+  const [low, high] = [Math.min(smallest(all), smallest(fromZero ? [0] : [])), largest(all)]
   if (low === high) return low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
   const room = (high - low) * 0.08
   // The axis has no negative part if no value is negative

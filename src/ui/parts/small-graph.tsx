@@ -2,6 +2,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-answers.ts'
 import { nowMs } from '../clock.ts'
+import { largest, smallest } from '../extremes.ts'
 import { useApi } from '../load.ts'
 import { tickTexts } from '../text.ts'
 import { colorOf } from './plot.tsx'
@@ -31,7 +32,7 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
     values.map(([time, text]) => [time, Number(text)] as const).filter(([, value]) => Number.isFinite(value)),
   )
   const values = lines.flat().map(([, value]) => value)
-  const [low, high] = [Math.min(...values), Math.max(...values)]
+  const [low, high] = [smallest(values), largest(values)]
   const x = (time: number): number => ((time - (end - rangeMs / 1000)) / (rangeMs / 1000)) * width
   const y = (value: number): number => (high === low ? height / 2 : height - 3 - ((value - low) / (high - low)) * (height - 6))
   return (

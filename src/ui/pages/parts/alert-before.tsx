@@ -1,6 +1,7 @@
 // Events in the half hour before an alert: restarts, failed targets, reloaded configurations, and other alerts.
 import type { RulesData } from '../../../../protocols/http/prometheus-answers.ts'
 import { nowMs } from '../../clock.ts'
+import { smallest } from '../../extremes.ts'
 import { useApi } from '../../load.ts'
 import { State } from '../../parts/elements.tsx'
 import { alertLink, clockText, durationText, seriesText, type LabelSet } from '../../text.ts'
@@ -39,7 +40,7 @@ export function Before({ sinceMs, labels }: { sinceMs: number; labels: LabelSet 
     .filter((alert) => !sameLabels(alert.labels, labels))
   // one line for all alerts with the same name, because a failed machine causes many
   for (const [name, some] of Map.groupBy(others, (alert) => alert.labels['alertname'] ?? '')) {
-    const atMs = Math.min(...some.map(({ activeAt }) => Date.parse(activeAt)))
+    const atMs = smallest(some.map(({ activeAt }) => Date.parse(activeAt)))
     const { alertname: _, ...rest } = some[0]!.labels
     events.push(
       some.length === 1

@@ -1,6 +1,7 @@
 // The lines of /alerts. Each is an alert, or all alerts with the same name, and opens on a click.
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionAnswer } from '../../../../protocols/http/decision-answers.ts'
+import { smallest } from '../../extremes.ts'
 import { quietText, Unreached, type Known } from '../../parts/decisions.tsx'
 import { Button, Labels, Long, State, WebLink } from '../../parts/elements.tsx'
 import { levelOf } from '../../severity.ts'
@@ -66,7 +67,7 @@ function ManyAlerts({ rows, lost, known }: Shared & Readonly<{ rows: readonly Ro
           )}
           {first.fate === 'active' && unreached !== undefined && <Unreached decision={unreached} />}
         </div>
-        <div class="figures">{agoText(Math.min(...rows.map(({ sinceMs }) => sinceMs)))}</div>
+        <div class="figures">{agoText(smallest(rows.map(({ sinceMs }) => sinceMs)))}</div>
       </li>
       {isOpen &&
         rows

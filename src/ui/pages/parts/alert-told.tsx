@@ -4,6 +4,7 @@ import type { DecisionsAnswer } from '../../../../protocols/http/decision-answer
 import { alertsOf, finderOf, type SentGroup } from '../../alerts-of-alertmanager.ts'
 import { nowMs } from '../../clock.ts'
 import { condensed } from '../../condensed-decisions.ts'
+import { smallest } from '../../extremes.ts'
 import { showsAlertmanager, useFlags } from '../../flags.ts'
 import { useApi } from '../../load.ts'
 import { matcherText } from '../../matchers.ts'
@@ -65,7 +66,7 @@ export function Told({ labels, isFiring }: { labels: LabelSet; isFiring: boolean
           ) : (
             <State of="off">{quiet}</State>
           )}
-          {next.length > 0 && <span class="quiet"> Next look {nextText(Math.min(...next))}.</span>}
+          {next.length > 0 && <span class="quiet"> Next look {nextText(smallest(next))}.</span>}
         </p>
       )}
       {own === undefined && isFiring && groupsAnswer !== null && <p>The Alertmanager has not heard of it yet.</p>}

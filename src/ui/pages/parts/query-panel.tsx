@@ -5,6 +5,7 @@ import { ask } from '../../api.ts'
 import { nowMs } from '../../clock.ts'
 import { copyText } from '../../copy.ts'
 import { draft, keepDraft } from '../../drafts.ts'
+import { largest } from '../../extremes.ts'
 import { useLater } from '../../later.ts'
 import { Button, Choice, Problem } from '../../parts/elements.tsx'
 import { Expression } from '../../parts/expression.tsx'
@@ -287,5 +288,5 @@ function Explained(props: { exprs: readonly string[]; timeMs: number | null }) {
 
 function answeredText({ answers }: ReturnType<typeof useQueries>): string {
   const series = answers.reduce((sum, one) => sum + one.series.length + (one.scalar === null ? 0 : 1), 0)
-  return `${countText(series)} series, ${durationText(Math.max(0, ...answers.map(({ tookMs }) => tookMs)))}`
+  return `${countText(series)} series, ${durationText(Math.max(0, largest(answers.map(({ tookMs }) => tookMs))))}`
 }
