@@ -6,7 +6,7 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { ChunkData } from '../../src/tsdb/chunks/encode.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { PackedLabels } from '../../src/model/packed-labels.ts'
-import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
+import type { CopiedFile, MapsIn } from '../../protocols/bus/peer-message.ts'
 import type { PackedLeafResult } from '../../src/promql/engine.ts'
 import type { LastSamples } from '../../src/rules/querying.ts'
 import type { WholeBlockPlan } from '../../src/tsdb/compact/whole-blocks.ts'
@@ -76,7 +76,8 @@ export interface SeriesHolders {
   askAll<Q, A>(operation: Operation<Q, A>, question: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
 }
 
-function operation<Q, A>(name: string): Operation<Q, A> {
+/** Does not compile if the request or the response has a Map, because both may travel to other nodes. */
+function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never): Operation<Q, A> {
   return { name }
 }
 

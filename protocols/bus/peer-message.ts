@@ -92,6 +92,18 @@ export type CopiedFile = Readonly<{ name: string; bytes: number }>
 /** `until`: offset of the last record that the giving node has; some records may be missing in the files, and are read from the log. Older versions do not say. */
 export type ShardCopy = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: number }>
 
+/** The Maps anywhere in a type. msgpack has one form for Maps and objects, so a Map would be decoded as an object. */
+export type MapsIn<T> =
+  T extends ReadonlyMap<unknown, unknown>
+    ? T
+    : T extends ArrayBufferView
+      ? never
+      : T extends readonly (infer Item)[]
+        ? MapsIn<Item>
+        : T extends object
+          ? { [Key in keyof T]-?: MapsIn<T[Key]> }[keyof T]
+          : never
+
 const codec = new Packr({ useRecords: false, moreTypes: true })
 
 export function encodePeerMessage(message: unknown): Uint8Array {

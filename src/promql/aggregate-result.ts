@@ -94,7 +94,7 @@ function finishHistogram(part: PartialAggregate, op: AccumulatedOp, cell: number
     return null
   }
   if ((state & incompatible) !== 0) return null
-  const known = part.histograms!.get(cell)!
+  const known = part.histograms![cell]!
   if (known.resetSeen && known.notResetSeen) annotations.resetCollision('aggregation', span)
   if (op === 'sum') return compact(finishSum(known.sum))
   if (known.mean !== null) return compact(finishSum(known.mean))

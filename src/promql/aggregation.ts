@@ -97,7 +97,8 @@ export type PartialAggregate = {
   rest: Float64Array
   count: Float64Array
   mean: Float64Array
-  histograms: Map<number, HistogramCell> | null
+  /** By cell. Not a Map, which would reach another node as an object. */
+  histograms: Readonly<Record<number, HistogramCell>> | null
   dropNames: Uint8Array
   /** When the oldest series of each group was created, in µs; null if unknown. */
   createdUs: readonly number[] | null
@@ -373,7 +374,7 @@ export class Accumulator {
       rest: fit(this.#rest),
       count: fit(this.#count),
       mean: fit(this.#mean),
-      histograms: this.#histograms,
+      histograms: this.#histograms === null ? null : Object.fromEntries(this.#histograms),
       dropNames: this.#drop.slice(0, groups),
       createdUs: this.#createdUs,
     }
@@ -413,7 +414,7 @@ export class Accumulator {
         this.#mean[cell] = part.mean[from]!
       }
     } else this.#mergeSums(cell, part, from)
-    const theirs = part.histograms === null ? undefined : part.histograms.get(from)
+    const theirs = part.histograms?.[from]
     if (theirs !== undefined) this.#mergeHistograms(cell, theirs, fresh, op === 'avg' ? part.count[from]! : 0)
     state[cell]! |= part.state[from]!
   }
