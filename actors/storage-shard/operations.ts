@@ -11,7 +11,7 @@ import type { PackedLeafResult } from '../../src/promql/engine.ts'
 import type { LastSamples } from '../../src/rules/querying.ts'
 import type { WholeBlockPlan } from '../../src/tsdb/compact/whole-blocks.ts'
 import type { Exemplar } from '../../src/tsdb/head/exemplars.ts'
-import type { Cardinality, CardinalityQuestion } from '../../src/tsdb/head/cardinality.ts'
+import type { CardinalityQuestion, HeadCardinality } from '../../src/tsdb/head/cardinality.ts'
 import type {
   LeavesRequest,
   QueryRequest,
@@ -99,7 +99,7 @@ export const operations = {
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   status: operation<null, WorkerStatus>('status'),
-  cardinality: operation<CardinalityQuestion, Cardinality>('cardinality'),
+  cardinality: operation<CardinalityQuestion, HeadCardinality>('cardinality'),
   /** For shards whose copies began in the middle of the log: time before which samples may be missing, ms. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
   /** meta.json of every block. */

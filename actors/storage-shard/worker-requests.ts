@@ -345,7 +345,7 @@ function status(state: WorkerState): WorkerStatus {
     histogramsAppended,
     headMemory: head.memory,
     chunkBytes: head.chunks.chunkBytes,
-    labelPairs: head.pairs.count,
+    labelPairs: head.pairs.size,
     exemplars: ring.size,
     exemplarSeries: ring.series,
     exemplarsAppended: ring.appended,

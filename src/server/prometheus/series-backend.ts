@@ -138,7 +138,7 @@ export async function selectExemplars(
 }
 
 export async function tsdbStatus(holders: SeriesHolders, limit: number): Promise<TsdbStatus> {
-  const [statuses, lists] = await Promise.all([
+  const [statuses, { labelPairs, ...lists }] = await Promise.all([
     holders.askAll(operations.status, null),
     cardinalityOfAll((question) => holders.askAll(operations.cardinality, question), limit),
   ])
@@ -146,7 +146,7 @@ export async function tsdbStatus(holders: SeriesHolders, limit: number): Promise
   const maxTime = largest(statuses.map((status) => status.maxTime))
   return {
     numSeries: sum(statuses, (status) => status.series),
-    numLabelPairs: sum(statuses, (status) => status.labelPairs),
+    numLabelPairs: labelPairs ?? sum(statuses, (status) => status.labelPairs),
     chunkCount: sum(statuses, (status) => status.chunks),
     minTimeMs: Number.isFinite(minTime) ? minTime : maxTimeMs,
     maxTimeMs: Number.isFinite(maxTime) ? maxTime : minTimeMs,

@@ -10,11 +10,14 @@ export type Cardinality = Readonly<{
   memoryInBytesByLabelName: readonly NameCount[]
   seriesCountByLabelValuePair: readonly NameCount[]
 }>
+/** `fingerprints`: for each label name, those of its pairs. Present if requested, except from nodes of older versions. */
+export type HeadCardinality = Cardinality & Readonly<{ fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
 /** Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries named there instead. */
 export type CardinalityQuestion = Readonly<{
   limit: number
   least?: Readonly<Partial<Record<keyof Cardinality, number>>>
   of?: Readonly<Record<keyof Cardinality, readonly string[]>>
+  withFingerprints?: boolean
 }>
 
 /** Gives the number of series that have a label pair. */
@@ -24,7 +27,8 @@ type Counts = Readonly<{ count: (pair: number) => number }>
  * Sorts each list by falling value, then by name. Among equal values at the end of a list, the ones found first are kept.
  * @param shards counts only series of the shards marked with 1; null: all shards.
  */
-export function cardinality(head: Head, { limit, least = {}, of }: CardinalityQuestion, shards: Uint8Array | null = null): Cardinality {
+export function cardinality(head: Head, question: CardinalityQuestion, shards: Uint8Array | null = null): HeadCardinality {
+  const { limit, least = {}, of, withFingerprints = false } = question
   const { pairs } = head
   const postings = shards === null ? head.postings : countsOf(head, shards)
   if (of !== undefined) return valuesOf(head, postings, of)
@@ -40,7 +44,7 @@ export function cardinality(head: Head, { limit, least = {}, of }: CardinalityQu
       const count = postings.count(pair)
       if (count === 0) continue
       values++
-      bytes += pairs.valueBytes(pair) * count
+      bytes += pairs.prometheusBytes(pair) * count
       pairCounts.add(pair, count)
       if (name === '__name__') metrics.add(pair, count)
     }
@@ -53,7 +57,16 @@ export function cardinality(head: Head, { limit, least = {}, of }: CardinalityQu
     labelValueCountByLabelName: valueCounts.named((index) => names[index]!),
     memoryInBytesByLabelName: memory.named((index) => names[index]!),
     seriesCountByLabelValuePair: pairCounts.named((pair) => `${pairs.name(pair)}=${pairs.value(pair)}`),
+    ...(withFingerprints && { fingerprints: names.map((name) => [name, fingerprintsOf(head, postings, name)] as const) }),
   }
+}
+
+function fingerprintsOf({ pairs }: Head, postings: Counts, name: string): Float64Array {
+  const all = pairs.pairsOf(name)
+  const out = new Float64Array(all.length)
+  let n = 0
+  for (const pair of all) if (postings.count(pair) > 0) out[n++] = pairs.fingerprint(pair)
+  return out.subarray(0, n)
 }
 
 function countsOf(head: Head, shards: Uint8Array): Counts {
@@ -74,7 +87,7 @@ function valuesOf({ pairs }: Head, postings: Counts, of: Readonly<Record<keyof C
     seriesCountByMetricName: list(of.seriesCountByMetricName, (name) => countOf('__name__', name)),
     labelValueCountByLabelName: list(of.labelValueCountByLabelName, (name) => sumOver(name, (pair) => Math.sign(postings.count(pair)))),
     memoryInBytesByLabelName: list(of.memoryInBytesByLabelName, (name) =>
-      sumOver(name, (pair) => pairs.valueBytes(pair) * postings.count(pair)),
+      sumOver(name, (pair) => pairs.prometheusBytes(pair) * postings.count(pair)),
     ),
     seriesCountByLabelValuePair: list(of.seriesCountByLabelValuePair, (text) => {
       // a name may hold a = itself
@@ -126,28 +139,53 @@ export function byValue(a: NameCount, b: NameCount): number {
 /**
  * Finds the largest sums over several heads without fetching all their entries. An entry whose sum is large enough has, in at least one head, its share of
  * that sum. So each head first names the entries that reach this share, and then all heads are asked for the values of these entries.
+ * Heads share many label values, so these are counted by their fingerprints instead.
+ * @returns labelPairs: the number of different pairs; null if there is only one head.
  */
 export async function cardinalityOfAll(
-  ask: (question: CardinalityQuestion) => Promise<readonly Cardinality[]>,
+  ask: (question: CardinalityQuestion) => Promise<readonly HeadCardinality[]>,
   limit: number,
-): Promise<Cardinality> {
+): Promise<Cardinality & Readonly<{ labelPairs: number | null }>> {
   const first = await ask({ limit })
-  if (first.length === 1) return first[0]!
+  if (first.length === 1) return { ...first[0]!, labelPairs: null }
   const lists = Object.keys(merges) as (keyof Cardinality)[]
   const each = <T>(of: (list: keyof Cardinality) => T): Record<keyof Cardinality, T> =>
     Object.fromEntries(lists.map((list) => [list, of(list)])) as Record<keyof Cardinality, T>
   const least = each((list) => Math.ceil((merged(first, list, limit).at(limit - 1)?.value ?? 0) / first.length))
-  const candidates = await ask({ limit: candidatesMax, least })
+  const candidates = await ask({ limit: candidatesMax, least, withFingerprints: true })
   const of = each((list) => merged(candidates, list, candidatesMax).map(({ name }) => name))
   const all = await ask({ limit, of })
-  return each((list) => merged(all, list, limit))
+  const valueCounts = distinctValues(candidates)
+  const counted = { ...each(() => []), labelValueCountByLabelName: valueCounts }
+  const labelPairs = valueCounts.reduce((sum, { value }) => sum + value, 0)
+  return { ...each((list) => merged([...all, counted], list, limit)), labelPairs }
+}
+
+/** For each label name, the number of different values in all heads. */
+function distinctValues(heads: readonly HeadCardinality[]): NameCount[] {
+  const byName = Map.groupBy(
+    heads.flatMap(({ fingerprints = [] }) => fingerprints),
+    ([name]) => name,
+  )
+  return Array.from(byName, ([name, lists]) => {
+    const all = new Float64Array(lists.reduce((sum, [, list]) => sum + list.length, 0))
+    let end = 0
+    for (const [, list] of lists) {
+      all.set(list, end)
+      end += list.length
+    }
+    all.sort()
+    let value = 0
+    for (let i = 0; i < all.length; i++) if (i === 0 || all[i] !== all[i - 1]) value++
+    return { name, value }
+  }).filter(({ value }) => value > 0)
 }
 
 /** Limits the candidates of a list. If more entries have the same small value, it does not matter which are shown. */
 const candidatesMax = 10_000
 
 const add = (a: number, b: number): number => a + b
-/** How the values of two heads are combined. Heads may have the same values of a label, so their counts are not added. */
+/** How the values of two heads are combined. A head's number of label values is only a lower bound for all heads. */
 const merges: Readonly<Record<keyof Cardinality, (a: number, b: number) => number>> = {
   seriesCountByMetricName: add,
   labelValueCountByLabelName: Math.max,

@@ -38,6 +38,11 @@ export class LabelPairs {
   /** By the length and the ends of a name: the id + 1 of a pair with such a name, whose name is then compared without making a string. */
   readonly #recent = new Uint32Array(256)
 
+  /** Number of pairs. */
+  get size(): number {
+    return this.count - this.#freePairs.length
+  }
+
   /** Memory of this table in bytes, without strings. */
   get byteLength(): number {
     return this.#arena.length + (this.#hashes.length * 4 + this.#table.length) * 4
@@ -109,12 +114,21 @@ export class LabelPairs {
     return value
   }
 
-  /** Length of the value in UTF-8. */
-  valueBytes(pair: number): number {
+  /** Size of the pair in a label set of Prometheus, where the length of a text takes one byte, or four from 255 on. */
+  prometheusBytes(pair: number): number {
     const start = this.#starts[pair]!
-    const reader = new ByteReader(this.#arena, start, start + this.#lengths[pair]!)
-    reader.raw(reader.uvarint())
-    return reader.uvarint()
+    const length = this.#lengths[pair]!
+    if (length < 128) return length
+    const reader = new ByteReader(this.#arena, start, start + length)
+    const name = reader.raw(reader.uvarint()).length
+    const value = reader.uvarint()
+    return name + (name < 255 ? 1 : 4) + value + (value < 255 ? 1 : 4)
+  }
+
+  /** A hash of 53 bits that is the same on every thread and node. */
+  fingerprint(pair: number): number {
+    const start = this.#starts[pair]!
+    return (hashBytes(this.#arena, start, start + this.#lengths[pair]!, 1) >>> 11) * 2 ** 32 + this.#hashes[pair]!
   }
 
   /** All label names, in no particular order. */

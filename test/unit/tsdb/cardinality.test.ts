@@ -14,10 +14,13 @@ it('the largest entries over several heads are those of one head with everything
   const rng = seededRng(7)
   const whole = newHead()
   const heads = [newHead(), newHead(), newHead()]
+  const values = { id: new Set(), 'a=b': new Set(), __name__: new Set() }
   for (let i = 0; i < 4000; i++) {
     // few large ones, many small ones, and names and values that differ from head to head
     const skewed = Math.floor(rng.next() ** 3 * 300)
-    const bytes = labelBytes(labelsFromObject({ __name__: `m${skewed}`, 'a=b': `é${Math.floor(rng.next() ** 2 * 500)}`, id: String(i) }))
+    const labels = { __name__: `m${skewed}`, 'a=b': `é${Math.floor(rng.next() ** 2 * 500)}`, id: String(i) }
+    for (const [name, value] of Object.entries(labels)) values[name].add(value)
+    const bytes = labelBytes(labelsFromObject(labels))
     for (const head of [whole, heads[(skewed + rng.below(2)) % 3]]) head.series(bytes, 0, bytes.length, 0)
   }
   const asked = []
@@ -26,12 +29,15 @@ it('the largest entries over several heads are those of one head with everything
     return heads.map((head) => cardinality(head, question))
   }, 10)
   const one = cardinality(whole, { limit: 10 })
-  const values = (list) => list.map(({ value }) => value)
+  const numbers = (list) => list.map(({ value }) => value)
   for (const list of ['seriesCountByMetricName', 'seriesCountByLabelValuePair', 'memoryInBytesByLabelName'])
-    expect(values(all[list])).toEqual(values(one[list]))
+    expect(numbers(all[list])).toEqual(numbers(one[list]))
   expect(all.seriesCountByMetricName[0]).toEqual(one.seriesCountByMetricName[0])
-  expect(all.labelValueCountByLabelName.map(({ name }) => name)).toEqual(['id', 'a=b', '__name__'])
-  expect(one.memoryInBytesByLabelName.find(({ name }) => name === 'id').value).toBe('0123456789'.length + 90 * 2 + 900 * 3 + 3000 * 4)
+  expect(all.labelValueCountByLabelName).toEqual(Object.entries(values).map(([name, set]) => ({ name, value: set.size })))
+  expect(all.labelPairs).toBe(values.id.size + values['a=b'].size + values.__name__.size)
+  expect(one.memoryInBytesByLabelName.find(({ name }) => name === 'id').value).toBe(
+    4000 * ('id'.length + 2) + 10 + 90 * 2 + 900 * 3 + 3000 * 4,
+  )
   expect(asked).toHaveLength(3)
-  expect(await cardinalityOfAll(async (question) => [cardinality(whole, question)], 10)).toEqual(one)
+  expect(await cardinalityOfAll(async (question) => [cardinality(whole, question)], 10)).toEqual({ ...one, labelPairs: null })
 })
