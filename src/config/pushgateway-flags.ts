@@ -1,4 +1,5 @@
 // The flags of `promhive pushgateway`: Pushgateway's own, with its defaults. Source: pushgateway main.go.
+import { regexProblem } from '../model/regex.ts'
 import { parseFlags, printFlag, printFlagHelp, type FlagValues } from './flag-parser.ts'
 import { loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from './shared-flags.ts'
 import { bool, flagTable, goDuration, onlyIn, text, texts } from './flag-table.ts'
@@ -10,6 +11,7 @@ const pushgatewayFlagTable = flagTable({
   'web.telemetry-path': text('/metrics', 'Path under which metrics are scraped.'),
   'web.external-url': text({ placeholder: '<URL>' }, 'URL under which users reach this Pushgateway.'),
   ...webRoutePrefixFlag,
+  'web.cors.origin': text('', 'Regular expression of origins whose pages may push and delete metrics, anchored at both ends. Empty: none.'),
   'web.enable-lifecycle': bool('Allow shutdown by HTTP request.'),
   'web.enable-admin-api': bool('Allow deleting everything by HTTP request.'),
   'persistence.file': text(
@@ -44,6 +46,8 @@ export function parsePushgatewayFlags(argv: readonly string[], version: string):
     return { kind: 'text', text: printFlagHelp('promhive pushgateway', about, pushgatewayFlagTable) }
   }
   if (parsed.flags['persistence.interval'] <= 0) return { kind: 'problem', message: '--persistence.interval must be above 0' }
+  const origins = regexProblem(parsed.flags['web.cors.origin'], { anchored: true })
+  if (origins !== null) return { kind: 'problem', message: `error parsing --web.cors.origin: ${origins}` }
   return { kind: 'flags', flags: parsed.flags }
 }
 
@@ -54,6 +58,10 @@ export const embeddedPushgatewayFlagTable = onlyIn('server', {
     'Address of a Pushgateway within this server, such as :9091. Scrape it like any other Pushgateway, with honor_labels. Empty: no Pushgateway.',
   ),
   'pushgateway.web.config.file': text('', '[EXPERIMENTAL] File that configures TLS and users of the embedded Pushgateway.'),
+  'pushgateway.web.cors.origin': text(
+    '',
+    'Regular expression of origins whose pages may push to the embedded Pushgateway, anchored at both ends. Empty: none.',
+  ),
   'pushgateway.persistence.file': text(
     '',
     'File that stores the embedded Pushgateway’s metrics. Default: pushgateway/metrics in the directory of the database.',

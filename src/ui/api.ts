@@ -1,4 +1,5 @@
 // Requests to the server of this page. Addresses are relative, so they work behind any prefix or proxy.
+import { ownPageHeader } from '../../protocols/http/own-page.ts'
 import { heardTime } from './clock.ts'
 
 export class ApiFailure extends Error {
@@ -58,8 +59,8 @@ export async function ask<T>(path: string, parameters: Parameters = {}, signal?:
 
 /** Asks the server to change something. The result is '' if the answer is empty. */
 export async function tell<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
-  const sent = body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }
-  const response = await fetch(path, { method, ...sent }).catch(() => {
+  const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
+  const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(() => {
     throw new ApiFailure('unreachable', 'The server cannot be reached: nothing was changed. Try again.')
   })
   // The answer to ending a silence is empty, too

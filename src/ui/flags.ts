@@ -33,9 +33,11 @@ export const isHive = (found: Flags | null): boolean => (found?.['cluster.nats']
 export const hasHistory = (found: Flags | null): boolean =>
   (found?.['objstore.config-file'] ?? '') !== '' || (found?.['objstore.config'] ?? '') !== ''
 
+export const hasAlertmanager = (found: Flags | null): boolean => (found?.['alertmanager.config.file'] ?? '') !== ''
+
 /** Whether this server gives access to the Alertmanager inside it. It does not if the Alertmanager has its own users. */
 export const showsAlertmanager = (found: Flags | null): boolean =>
-  (found?.['alertmanager.config.file'] ?? '') !== '' && found?.['alertmanager.web.config.file'] === found?.['web.config.file']
+  hasAlertmanager(found) && ['', found?.['web.config.file']].includes(found?.['alertmanager.web.config.file'])
 
 /** Whether the server accepts orders such as "scrape now" from this page. */
 export const takesOrders = (found: Flags | null): boolean => found?.['web.enable-admin-api'] === 'true'

@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, goTo, serves, useAddress } from './address.ts'
 import { useClockOffset } from './clock.ts'
-import { hasHistory, isHive, showsAlertmanager, useFlags } from './flags.ts'
+import { hasAlertmanager, hasHistory, isHive, showsAlertmanager, useFlags } from './flags.ts'
 import { useKeyboard } from './keyboard.ts'
 import { loadPage, pages } from './pages.ts'
 import { useAway } from './parts/away.ts'
@@ -13,6 +13,7 @@ import { Notices } from './parts/notices.tsx'
 import { applyTheme } from './theme.ts'
 import { durationText, zoneText } from './text.ts'
 import { Button } from './parts/elements.tsx'
+import { ownAlertmanager } from './where-alertmanagers-are.ts'
 
 /** The address of the console templates' index, if there is one. The server writes it into the page. */
 const consoles = document.documentElement.dataset['consoles']
@@ -60,12 +61,13 @@ function App() {
   }, [wantsHelp])
   const has: Readonly<Record<NonNullable<Page['needs']>, boolean>> = {
     samples: flags?.['agent'] !== 'true',
-    alertmanager: showsAlertmanager(flags),
+    alertmanager: hasAlertmanager(flags),
     history: hasHistory(flags),
     hive: isHive(flags),
     monitors: flags?.['kubernetes.monitors'] === 'true',
   }
   const links = Object.entries(pages).filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
+  const isElsewhere = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
   const more = links.filter(([, { place }]) => place === 'more')
   return (
     <>
@@ -91,6 +93,11 @@ function App() {
         {problem !== '' ? (
           <p class="problem" role="alert">
             {problem} <Button onClick={() => location.reload()}>Load again</Button>
+          </p>
+        ) : isElsewhere ? (
+          <p class="empty">
+            The embedded Alertmanager has its own users.{' '}
+            <a href={`${ownAlertmanager(flags!)}/${name}${location.search}`}>Open {pages[name]!.title} there</a>.
           </p>
         ) : shown?.name === name ? (
           <shown.Body />

@@ -59,7 +59,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'protocols',
   ],
   'src/monitors': ['src/base', 'src/model', 'src/ports', 'src/promql', 'src/rules', 'src/discovery', 'src/config', 'protocols/http'],
-  'src/api/edge': ['src/base', 'src/model', 'protocols/pprof'],
+  'src/api/edge': ['src/base', 'src/model', 'protocols/pprof', 'protocols/http'],
   'src/api/prometheus': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
   'src/api/alertmanager': ['src/base', 'src/model', 'src/alerting', 'src/api/edge', 'protocols'],
   'src/api/pushgateway': ['src/base', 'src/model', 'src/api/edge', 'protocols'],

@@ -23,7 +23,6 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
     { methods: ['GET'], path: '/api/v2/alerts', handler: ({ form }) => listAlerts(backend, form, clock) },
     {
       methods: ['POST'],
-      changes: true,
       path: '/api/v2/alerts',
       ownBody: true,
       handler: async ({ raw }) => {

@@ -3,6 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
 import { countedScrapes } from '../edge/counted-scrapes.ts'
+import { preflightRoute } from '../edge/cross-origin.ts'
 import { plainError, type Answer } from '../edge/envelope.ts'
 import type { EdgeClock, Handler, Route, Surface } from '../edge/routes.ts'
 import { profileAnswer, type ProfilesBackend } from '../edge/profiles.ts'
@@ -47,22 +48,6 @@ export type AlertmanagerApiTools = Readonly<{
 
 const apiPrefix = '/api/v2/'
 
-/** The answer to preflight requests, which browsers send before a page of another origin may write. Another header says whether the origin is allowed. */
-const preflight = (path: string): Route => ({
-  methods: ['OPTIONS'],
-  path,
-  handler: ({ header }) => {
-    const asked = header('access-control-request-headers')
-    const headers = {
-      'Access-Control-Allow-Methods': 'GET, POST, DELETE',
-      ...(asked !== '' && { 'Access-Control-Allow-Headers': asked }),
-      'Access-Control-Max-Age': '600',
-    }
-    return { status: 204, contentType: '', body: '', headers }
-  },
-  api: true,
-})
-
 /** @param closing aborts when the server begins to stop. */
 export function alertmanagerSurface(
   options: AlertmanagerApiOptions,
@@ -101,6 +86,7 @@ export function alertmanagerSurface(
     ...pageRoutes(options.application),
     {
       methods: ['GET', 'POST'],
+      readsOnly: true,
       path: '/debug/*',
       label: '/debug/*subpath',
       handler: (request) => profileAnswer(options.profiles, options.externalUrl, request),
@@ -109,7 +95,11 @@ export function alertmanagerSurface(
   const procedures = rpcRoutes(backend, options.versionInfo, options.rpc, tools, closing)
   const asked = options.corsOrigin === '' ? [] : [`${apiPrefix}*`, ...procedures.web.map(({ path }) => path)]
   return {
-    routes: [...routes.map((route) => ({ ...route, handler: bounded(route.handler) })), ...procedures.web, ...asked.map(preflight)],
+    routes: [
+      ...routes.map((route) => ({ ...route, handler: bounded(route.handler) })),
+      ...procedures.web,
+      ...asked.map((path) => preflightRoute(path, 'GET, POST, DELETE')),
+    ],
     grpc: procedures.grpc,
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,

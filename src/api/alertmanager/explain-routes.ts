@@ -46,7 +46,6 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       methods: ['POST'],
       path: '/api/promhive/groups/flush',
       api: true,
-      changes: true,
       handler: async ({ form }) => {
         const key = form.first('group')
         if (!(await backend.flushNow(key))) throw new PromhiveError('NOT_FOUND', `there is no group ${key} now`)

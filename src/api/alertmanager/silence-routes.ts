@@ -24,7 +24,6 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
     { methods: ['GET'], path: '/api/v2/silences', handler: ({ form }) => json(listSilences(backend, form)) },
     {
       methods: ['POST'],
-      changes: true,
       path: '/api/v2/silences',
       ownBody: true,
       handler: async ({ raw }) => json({ silenceID: await silences.set(readSilence(await readJson(raw, 'silence'), backend)) }),
@@ -40,7 +39,6 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
     },
     {
       methods: ['DELETE'],
-      changes: true,
       path,
       label,
       handler: async ({ parameters }) => {

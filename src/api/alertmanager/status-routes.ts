@@ -45,6 +45,7 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
     },
     {
       methods: ['GET', 'POST', 'PUT', 'DELETE'],
+      readsOnly: true,
       path: '/api/v1/*',
       handler: () =>
         json({ status: 'deprecated', error: 'Alertmanager has no API v1 since version 0.27: API v2 has the same routes' }, 410),
@@ -61,7 +62,6 @@ export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promi
     ]),
     {
       methods: ['POST'],
-      changes: true,
       path: '/-/reload',
       handler: async () => {
         try {

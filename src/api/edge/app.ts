@@ -6,8 +6,8 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Span, Tracer } from '../../base/span.ts'
 import { releasePages } from '../../base/shared-pages.ts'
-import { compileRegex } from '../../model/regex.ts'
 import type { AnswerMemory } from './answer-memory.ts'
+import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
 import { failure, plainError, type Answer } from './envelope.ts'
 import { badRequest, Form, formBytesMax } from './form.ts'
 import { readBody } from './read-body.ts'
@@ -25,7 +25,7 @@ export function buildApp(
   memory: AnswerMemory,
 ): { handle: RequestHandler; close: () => Promise<void> } {
   const { routes, apiPrefix } = surface
-  const cors = corsHeaders(surface.corsOrigin, surface.corsWrites === true)
+  const crossOrigin = new CrossOriginPolicy(surface)
   const prefix = surface.routePrefix === '/' ? '' : surface.routePrefix
 
   /** Routes without parameters by path and method, which do not need Fastify. */
@@ -55,7 +55,7 @@ export function buildApp(
       const headers: Record<string, string | number> = {}
       if (vary !== '') headers['Vary'] = vary
       const { origin } = raw.headers
-      if (isApi && origin !== undefined && origin !== '') for (const [name, value] of cors(origin)) headers[name] = value
+      if (isApi && origin !== undefined && origin !== '') for (const [name, value] of crossOrigin.headersFor(origin)) headers[name] = value
       const send = async (answer: Awaited<ReturnType<Route['handler']>>): Promise<void> => {
         const late = response.destroyed || response.headersSent
         if (typeof answer === 'function') {
@@ -70,7 +70,8 @@ export function buildApp(
           sent = await respond(raw, response, progress === null ? crowded : answer, compress, headers, progress ?? undefined)
         }
       }
-      if (route.changes === true && isFromOtherSite(raw, cors)) return void send(otherSite)
+      if (route.readsOnly !== true && isUnsafeMethod(raw.method) && !crossOrigin.allowsChange(raw.headers))
+        return void send(crossOriginRefusal)
       run(surface, route, raw, parameters, ip, prefix, gone, isApi, span)
         .then(send)
         .catch((thrown: unknown) => {
@@ -178,14 +179,6 @@ function endSpan(span: Span, response: ServerResponse): void {
   span.end(!isAnswered(response) ? 'the client has gone' : statusCode >= 500 ? `status ${statusCode}` : null)
 }
 
-/** Whether a page of another site sent the request, which has the permissions of the browser's user. Configured origins are allowed. */
-function isFromOtherSite({ headers }: IncomingMessage, cors: ReturnType<typeof corsHeaders>): boolean {
-  if (headers['sec-fetch-site'] !== 'cross-site') return false
-  const { origin } = headers
-  return origin === undefined || !cors(origin).some(([name, value]) => name === 'Access-Control-Allow-Origin' && value === origin)
-}
-const otherSite = plainError(403, 'pages of other sites may not make changes; --web.cors.origin can allow their origins')
-
 /** Replaces an answer that exceeds the memory for answers. */
 const crowded: Answer = {
   ...failure(503, 'unavailable', 'too many large answers are being sent to slow clients; try again, or request less data'),
@@ -291,23 +284,6 @@ async function addParts(form: Form, type: string, bytes: Uint8Array): Promise<vo
   } catch (thrown) {
     throw badRequest(`error parsing form values: multipart: ${messageOf(thrown)}`)
   }
-}
-
-const corsFixed = [
-  ['Access-Control-Allow-Headers', 'Accept, Authorization, Content-Type, Origin'],
-  ['Access-Control-Allow-Methods', 'GET, POST, OPTIONS'],
-  ['Access-Control-Expose-Headers', 'Date'],
-] as const
-
-/** Returns the CORS headers for a request's origin. @param pattern RE2, matched against the whole origin. */
-function corsHeaders(pattern: string, writes: boolean): (origin: string) => readonly (readonly [string, string])[] {
-  if (writes) {
-    const regex = compileRegex(pattern, { anchored: true })
-    return (origin) => (regex.test(origin) ? [['Access-Control-Allow-Origin', origin]] : [])
-  }
-  if (pattern === '.*') return () => [...corsFixed, ['Access-Control-Allow-Origin', '*']]
-  const regex = compileRegex(pattern, { anchored: true })
-  return (origin) => (regex.test(origin) ? [...corsFixed, ['Access-Control-Allow-Origin', origin]] : corsFixed)
 }
 
 /** Fastify finds the route for a method and a path, but does not say which methods a path has. Refusals and redirects need that. */

@@ -21,9 +21,9 @@ export type Surface = Readonly<{
   routePrefix: string
   /** The URL under which users reach the server, without a trailing slash. */
   externalUrl: string
-  /** RE2 pattern, matched against the whole Origin header; `.*` allows all origins with the header value `*`. */
+  /** RE2 pattern, matched against the whole Origin header; pages of these origins may read and write. But `.*` only lets all origins read. */
   corsOrigin: string
-  /** Whether pages of these origins may also write; then other origins get no CORS headers. By default, pages may only read. */
+  /** Whether `.*` also lets all origins write. Then the surface has its own preflight routes, and other origins get no CORS headers. */
   corsWrites?: boolean
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
@@ -81,6 +81,6 @@ export type Route = Readonly<{
   ownBody?: boolean
   /** The route is rejected in agent mode. */
   serverOnly?: boolean
-  /** The route changes something, so it is rejected if a page of another site sends the request from a user's browser. */
-  changes?: boolean
+  /** The route changes nothing, even by POST. All other routes reject POST, PUT and DELETE from pages of other origins (cross-origin.ts). */
+  readsOnly?: boolean
 }>

@@ -28,7 +28,6 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
   return [
     {
       methods: change,
-      changes: true,
       path: '/api/v1/admin/tsdb/delete_series',
       openapi: {
         tag: 'admin',
@@ -64,7 +63,6 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods: change,
-      changes: true,
       path: '/api/v1/admin/tsdb/clean_tombstones',
       openapi: {
         tag: 'admin',
@@ -81,7 +79,6 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods: change,
-      changes: true,
       path: '/api/v1/admin/tsdb/snapshot',
       openapi: {
         tag: 'admin',

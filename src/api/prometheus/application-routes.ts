@@ -21,6 +21,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
     {
       ...own,
       methods: ['GET', 'POST'],
+      readsOnly: true,
       path: '/api/promhive/query_parts',
       handler: ({ form }) => success(language.parts(form.first('query'))),
     },
@@ -70,7 +71,6 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       ...own,
       methods: ['POST'],
       path: '/api/promhive/queries/stop',
-      changes: true,
       handler: ({ form }) => {
         if (!options.enableAdminApi)
           throw new PromhiveError('UNAVAILABLE', 'stopping queries is part of the admin API: start this server with --web.enable-admin-api')
@@ -87,7 +87,6 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
     const change = (method: string, path: string, ownBody: boolean): Route => ({
       methods: [method],
       path: `/alertmanager${path}`,
-      changes: true,
       ...(ownBody && { ownBody }),
       handler: (request) => {
         // permission to read the server does not include permission to silence alerts

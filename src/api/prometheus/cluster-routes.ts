@@ -21,7 +21,6 @@ export interface ClusterBackend {
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
   const order = (path: string, give: (node: string) => Promise<void>): Route => ({
     methods: ['POST', 'PUT'],
-    changes: true,
     path: `/api/v1/cluster/${path}`,
     serverOnly: true,
     needsReady: false,

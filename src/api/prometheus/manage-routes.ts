@@ -77,7 +77,6 @@ export function manageRoutes(edge: Edge): Route[] {
     { methods: ['HEAD'], path: '/-/ready', handler: () => plain(200, '') },
     {
       methods: ['POST', 'PUT'],
-      changes: true,
       path: '/-/quit',
       needsReady: false,
       handler: () => {
@@ -91,7 +90,6 @@ export function manageRoutes(edge: Edge): Route[] {
     },
     {
       methods: ['POST', 'PUT'],
-      changes: true,
       path: '/-/reload',
       needsReady: false,
       handler: async () => {
@@ -113,6 +111,7 @@ export function manageRoutes(edge: Edge): Route[] {
     { methods: get, path: '/consoles/*', label: '/consoles/*filepath', handler: (request) => consolePage(edge, request) },
     {
       methods: ['GET', 'POST'],
+      readsOnly: true,
       path: '/debug/*',
       label: '/debug/*subpath',
       needsReady: false,

@@ -18,7 +18,6 @@ export function orderRoutes({ backend, options }: Edge): Route[] {
     methods: ['POST'],
     path: `/api/promhive/${path}`,
     api: true,
-    changes: true,
     handler: async ({ form }) => {
       if (!options.enableAdminApi)
         throw new PromhiveError('UNAVAILABLE', 'orders are part of the admin API: start this server with --web.enable-admin-api')

@@ -147,6 +147,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
   return [
     {
       methods: both,
+      readsOnly: true,
       path: '/api/v1/query',
       openapi: {
         tag: 'query',
@@ -167,6 +168,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods: both,
+      readsOnly: true,
       path: '/api/v1/query_range',
       openapi: {
         tag: 'query',
@@ -191,6 +193,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
     ...costRoutes(edge),
     {
       methods: both,
+      readsOnly: true,
       path: '/api/v1/query_exemplars',
       openapi: {
         tag: 'query',
@@ -227,6 +230,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods: both,
+      readsOnly: true,
       path: '/api/v1/format_query',
       openapi: {
         tag: 'query',
@@ -240,6 +244,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods: both,
+      readsOnly: true,
       path: '/api/v1/parse_query',
       openapi: {
         tag: 'query',
@@ -273,6 +278,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
     range: (form: Form) => Readonly<{ startMs: number; endMs: number; stepMs: number }>,
   ): ApiRoute => ({
     methods: ['GET', 'POST'],
+    readsOnly: true,
     path,
     openapi,
     serverOnly: true,

@@ -36,6 +36,7 @@ export function readRoute(edge: Edge): ApiRoute {
   const places = new Places(options.remoteReadConcurrencyMax)
   return {
     methods: ['POST'],
+    readsOnly: true,
     path: '/api/v1/read',
     openapi: {
       tag: 'remote',

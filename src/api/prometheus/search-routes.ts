@@ -61,6 +61,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
   return [
     {
       methods,
+      readsOnly: true,
       path: '/api/v1/search/metric_names',
       openapi: {
         tag: 'metadata',
@@ -85,6 +86,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods,
+      readsOnly: true,
       path: '/api/v1/search/label_names',
       openapi: {
         tag: 'labels',
@@ -102,6 +104,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
     },
     {
       methods,
+      readsOnly: true,
       path: '/api/v1/search/label_values',
       openapi: {
         tag: 'labels',

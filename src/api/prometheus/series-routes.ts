@@ -80,6 +80,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
   return [
     {
       methods: both,
+      readsOnly: true,
       path: '/api/v1/labels',
       openapi: {
         tag: 'labels',
@@ -125,6 +126,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
   const { backend } = edge
   return {
     methods: both,
+    readsOnly: true,
     path: '/api/v1/series',
     openapi: {
       tag: 'series',

@@ -1,10 +1,12 @@
 // The script of the page with all groups.
+import { ownPageHeader } from '../../../protocols/http/own-page.ts'
+
 export const groupsScript = [
   "const groups = [...document.querySelectorAll('button[data-path]')]",
   'const remove = async (buttons, question) => {',
   '  if (!confirm(question)) return',
   '  for (const { dataset } of buttons) {',
-  "    const answer = await window.fetch(dataset.path, { method: 'DELETE' })",
+  `    const answer = await window.fetch(dataset.path, { method: 'DELETE', headers: { '${ownPageHeader}': '1' } })`,
   '    if (answer.ok) continue',
   '    alert(await answer.text())',
   '    break',

@@ -11,6 +11,7 @@ import {
   writePushedText,
   type PushedFamily,
 } from '../../../protocols/exposition/families.ts'
+import { preflightRoute } from '../edge/cross-origin.ts'
 import { plain, plainError, success, type Answer } from '../edge/envelope.ts'
 import type { ApiRequest, Route, Surface } from '../edge/routes.ts'
 import { groupJson, type GroupView } from './group-json.ts'
@@ -22,6 +23,8 @@ export type PushgatewayOptions = Readonly<{
   /** `/` or `/push`, without a trailing slash. */
   routePrefix: string
   telemetryPath: string
+  /** Origins whose pages may read, push and delete: RE2, matched against the whole Origin header. '': all may read the API, none may write. */
+  corsOrigin: string
   enableAdminApi: boolean
   enableLifecycle: boolean
   /** Whether metrics and labels may have names outside the legacy alphabet. */
@@ -99,10 +102,14 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     backend.quit()
     return plain(200, 'Requesting termination... Goodbye!')
   }
+  const corsWrites = options.corsOrigin !== ''
+  const cors = { api: corsWrites, compress: false }
+  const preflights = corsWrites ? ['/metrics/*', '/api/v1/*'] : []
   return {
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
-    corsOrigin: '.*',
+    corsOrigin: corsWrites ? options.corsOrigin : '.*',
+    corsWrites,
     apiPrefix: '/api/v1/',
     refusal: () => null,
     failed(thrown) {
@@ -117,21 +124,30 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       return (status) => requests.labels(String(status), label, method.toLowerCase()).inc()
     },
     routes: [
-      route(['PUT', 'POST'], '/metrics/*', 'push', push, { ownBody: true }),
-      route(['DELETE'], '/metrics/*', 'delete', remove, { changes: true }),
+      route(['PUT', 'POST'], '/metrics/*', 'push', push, { ...cors, ownBody: true }),
+      route(['DELETE'], '/metrics/*', 'delete', remove, cors),
       route(['GET', 'HEAD'], '/metrics/*', 'push', () => plainError(405, 'Method Not Allowed')),
       route(['GET'], options.telemetryPath, '', scrape, { compress: true }),
       route(['GET'], '/', 'status', page, { compress: true }),
       route(['GET'], '/status', 'status', page, { compress: true }),
       route(['GET', 'HEAD'], '/-/healthy', 'healthy', () => plain(200, 'OK')),
       route(['GET', 'HEAD'], '/-/ready', 'ready', () => plain(200, 'OK')),
-      route(['PUT', 'POST'], '/-/quit', 'quit', quit, { changes: true }),
+      route(['PUT', 'POST'], '/-/quit', 'quit', quit),
       route(['GET'], '/-/quit', 'quit', () => plain(405, 'Only POST or PUT requests allowed.')),
       route(['GET'], '/api/v1/status', 'api/v1/status', () => success(backend.status()), { api: true }),
       route(['GET'], '/api/v1/metrics', 'api/v1/metrics', () => success(backend.groups().map(groupJson)), { api: true }),
       ...(options.enableAdminApi
-        ? [route(['PUT'], '/api/v1/admin/wipe', 'wipe', async () => (await backend.wipe(), { status: 202, contentType: '', body: '' }))]
+        ? [
+            route(
+              ['PUT'],
+              '/api/v1/admin/wipe',
+              'wipe',
+              async () => (await backend.wipe(), { status: 202, contentType: '', body: '' }),
+              cors,
+            ),
+          ]
         : []),
+      ...preflights.map((path) => ({ ...preflightRoute(path, 'GET, POST, PUT, DELETE'), label: '' })),
     ],
   }
 }

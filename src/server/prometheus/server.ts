@@ -41,6 +41,7 @@ import type { DashboardMaps } from '../../monitors/dashboard-maps.ts'
 import { ruleFileParser } from './rule-reload.ts'
 import { adminBackend } from './series-backend.ts'
 import type { Settings } from './settings.ts'
+import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
 import { askEveryone } from '../hive/ask-everyone.ts'
 import { clusterBackend } from '../hive/cluster-backend.ts'
@@ -74,6 +75,7 @@ export type ServerParts = Readonly<{
 }>
 
 const learnPausesEveryMs = 60_000
+const checkProtectionEveryMs = 10_000
 
 /** The parts that exist once the storage is open. */
 type Opened = Readonly<{
@@ -172,6 +174,11 @@ export class Server {
     this.#state = 'ready'
     this.#configuration.begin()
     this.#notifications.remove(notices.starting)
+    const checkProtection = unprotectedPartsCheck(flags, this.#notifications, this.#logger)
+    if (checkProtection !== null) {
+      checkProtection()
+      this.#every(checkProtectionEveryMs, async () => checkProtection())
+    }
     this.#logger.info(
       {
         address: this.addresses.join(', '),
@@ -348,7 +355,7 @@ export class Server {
   #shownAlertmanager(): BackendParts['alertmanager'] {
     const { flags } = this.#settings
     const own = this.#parts.alertmanager
-    return own === null || flags['alertmanager.web.config.file'] !== flags['web.config.file'] ? null : own.read
+    return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']) ? own.read : null
   }
 
   async #historyOverview(): Promise<HistoryOverview | null> {

@@ -55,7 +55,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'web.search.max-limit', 'web.metadata.default-time-range', 'rules.alert.for-outage-tolerance', 'rules.alert.for-grace-period', 'rules.alert.resend-delay',
   'rules.max-concurrent-evals', 'alertmanager.notification-queue-capacity', 'alertmanager.notification-batch-size',
   'alertmanager.drain-notification-queue-on-shutdown', 'query.lookback-delta', 'query.timeout', 'query.max-concurrency',
-  'pushgateway.web.listen-address', 'pushgateway.web.config.file', 'pushgateway.persistence.file', 'pushgateway.web.enable-admin-api', 'pushgateway.push.enable-utf8-names',
+  'pushgateway.web.listen-address', 'pushgateway.web.config.file', 'pushgateway.web.cors.origin', 'pushgateway.persistence.file', 'pushgateway.web.enable-admin-api', 'pushgateway.push.enable-utf8-names',
   'cluster.nats', 'cluster.hive', 'cluster.name', 'cluster.zone', 'cluster.address', 'cluster.stateful-set', 'cluster.copies', 'cluster.shards',
   'cluster.nats-credentials', 'cluster.nats-ca', 'cluster.nats-cert', 'cluster.nats-key', 'cluster.nats-replicas', 'cluster.nats-log-size',
   'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact', 'compact.enable-vertical-compaction', 'retention.resolution-raw', 'retention.resolution-5m', 'retention.resolution-1h', 'query.auto-downsampling', 'query.external-labels', 'query.replica-label',

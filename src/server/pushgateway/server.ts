@@ -67,6 +67,7 @@ export class PushgatewayServer {
             externalUrl,
             routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
             telemetryPath: flags['web.telemetry-path'],
+            corsOrigin: flags['web.cors.origin'],
             enableAdminApi: flags['web.enable-admin-api'],
             enableLifecycle: flags['web.enable-lifecycle'],
             utf8Names: flags['push.enable-utf8-names'],

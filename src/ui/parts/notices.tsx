@@ -7,7 +7,7 @@ type Replay = Readonly<{ min: number; max: number; current: number }>
 export function Notices() {
   const { answer, problem } = useApi<readonly Notice[]>('api/v1/notifications', {}, 5_000)
   const notices = answer?.data.filter(({ active }) => active) ?? []
-  const isStarting = notices.some(({ text }) => text.includes('starting'))
+  const isStarting = notices.some(({ text }) => text.includes('is starting'))
   return (
     <div role="status">
       {/* the page below may say it, too */}

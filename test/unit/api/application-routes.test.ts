@@ -80,7 +80,7 @@ it.each([
   ['cross-site', 'https://evil.example', 403],
   ['cross-site', 'https://friend.example', 200],
   ['same-origin', 'https://evil.example', 200],
-  ['same-site', '', 200],
+  ['same-site', '', 403],
 ])('a change from a %s page of %s is answered by %i', async (site, origin, status) => {
   const headers = { 'Sec-Fetch-Site': site, ...(origin !== '' && { Origin: origin }) }
   // fetch may not set these headers itself

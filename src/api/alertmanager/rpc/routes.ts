@@ -22,6 +22,7 @@ export function rpcRoutes(
     const path = `/${procedure.service}/${procedure.name}`
     return {
       methods: procedure.readsOnly ? ['GET', 'POST'] : ['POST'],
+      readsOnly: procedure.readsOnly,
       path: `/api${path}`,
       label: path,
       handler: procedureHandler(procedure, calls, most),

@@ -1,0 +1,51 @@
+// When the server warns about an embedded Alertmanager or Pushgateway without a password.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import bcrypt from 'bcryptjs'
+import { afterAll, expect, it } from 'vitest'
+import { Notifications } from '../../../src/api/prometheus/notifications.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { parseServeFlags } from '../../../src/config/serve-flags.ts'
+import { unprotectedPartsCheck } from '../../../src/server/prometheus/unprotected-parts.ts'
+import { temporaryDirectory } from '../../support/processes.ts'
+
+const directory = temporaryDirectory()
+afterAll(() => directory.remove())
+const file = (name: string, text: string): string => (writeFileSync(join(directory.path, name), text), join(directory.path, name))
+const withUsers = `basic_auth_users: { alice: ${bcrypt.hashSync('secret', 4)} }`
+const [users, otherUsers, open] = [file('users.yml', withUsers), file('other.yml', withUsers), file('open.yml', '{}')]
+const both = ['--alertmanager.config.file=am.yml', '--pushgateway.web.listen-address=:9091']
+
+/** Returns a function that checks, and returns the programs with a warning. */
+function warnedAbout(...args: string[]): () => string[] {
+  const parsed = parseServeFlags(args, { program: 'serve', version: '' })
+  if (parsed.kind !== 'flags') throw new Error(JSON.stringify(parsed))
+  const notifications = new Notifications(() => 0, 1, new MetricsRegistry())
+  const check = unprotectedPartsCheck(parsed.flags, notifications, silentLogger)
+  return () => (check?.(), notifications.list().map(({ text }) => text.split(' ')[2]!))
+}
+
+it.each<[string, string[], string[]]>([
+  ['no web configuration', both, []],
+  ['no users', [...both, `--web.config.file=${open}`], []],
+  ['nothing embedded', [`--web.config.file=${users}`], []],
+  ['users only at the server', [...both, `--web.config.file=${users}`], ['Alertmanager', 'Pushgateway']],
+  ['the same file', [...both, `--web.config.file=${users}`, `--alertmanager.web.config.file=${users}`], ['Pushgateway']],
+  [
+    'own files, one without users',
+    [...both, `--web.config.file=${users}`, `--alertmanager.web.config.file=${open}`, `--pushgateway.web.config.file=${otherUsers}`],
+    ['Alertmanager'],
+  ],
+])('%s', (_, args, expected) => {
+  expect(warnedAbout(...args)()).toEqual(expected)
+})
+
+it('follows changes of the file', () => {
+  const warned = warnedAbout(both[0]!, `--web.config.file=${file('changing.yml', '{}')}`)
+  expect(warned()).toEqual([])
+  file('changing.yml', withUsers)
+  expect([warned(), warned()]).toEqual([['Alertmanager'], ['Alertmanager']])
+  file('changing.yml', '{}')
+  expect(warned()).toEqual([])
+})
