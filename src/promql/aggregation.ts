@@ -78,6 +78,9 @@ export const hasHistogram = 4
 export const incompatible = 8
 export const incremental = 16
 
+/** Keeps the sum of up to 2³² finite values finite. */
+const sumScale = 2 ** -32
+
 /** Histograms of one group at one step. */
 type HistogramCell = {
   sum: HistogramSum
@@ -440,13 +443,13 @@ export class Accumulator {
         return
       }
     }
-    const ownMean = this.#state[cell]! & incremental ? this.#mean[cell]! : this.#sum[cell]! / own
-    const ownRest = this.#state[cell]! & incremental ? this.#rest[cell]! : this.#rest[cell]! / own
-    const otherMean = part.state[from]! & incremental ? part.mean[from]! : part.sum[from]! / other
-    const otherRest = part.state[from]! & incremental ? part.rest[from]! : part.rest[from]! / other
-    const share = own / (own + other)
-    this.#mean[cell] = ownMean * share + otherMean * (1 - share)
-    this.#rest[cell] = ownRest * share + otherRest * (1 - share)
+    // The sum overflows, so it is calculated at a smaller scale. Unlike weights for the two means, a power of two adds no rounding error
+    const ownScale = this.#state[cell]! & incremental ? own * sumScale : sumScale
+    const otherScale = part.state[from]! & incremental ? other * sumScale : sumScale
+    const ownValue = this.#state[cell]! & incremental ? this.#mean[cell]! : this.#sum[cell]!
+    const otherValue = part.state[from]! & incremental ? part.mean[from]! : part.sum[from]!
+    this.#mean[cell] = (ownValue * ownScale + otherValue * otherScale) / (own + other) / sumScale
+    this.#rest[cell] = (this.#rest[cell]! * ownScale + part.rest[from]! * otherScale) / (own + other) / sumScale
     this.#state[cell]! |= incremental
   }
   #mergeHistograms(cell: number, theirs: HistogramCell, fresh: boolean, otherCount: number): void {
