@@ -1,16 +1,8 @@
-// PromQL scripts in the promqltest language: upstream's where they are present, and our own.
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+// PromQL scripts in the promqltest language, on samples in memory.
+import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { runScript, upstreamOptions, type RunnerOptions } from '../../src/promql/promqltest/runner.ts'
-import { conformanceFolder } from '../support/conformance.ts'
-
-const upstream = conformanceFolder('promql')
-const own = join(import.meta.dirname, '../promql')
-
-function scripts(folder: string): string[] {
-  return readdirSync(folder).filter((name) => name.endsWith('.test'))
-}
+import { runScript, type RunnerOptions } from '../../src/promql/promqltest/runner.ts'
+import { ownScripts, upstreamFolder, upstreamScripts } from '../support/promql-scripts.ts'
 
 function failuresOf(path: string, options: RunnerOptions): string[] {
   const { evals, problem } = runScript(readFileSync(path, 'utf8'), options)
@@ -22,16 +14,11 @@ function failuresOf(path: string, options: RunnerOptions): string[] {
 const isNewer = (failure: string): boolean => /^line \d+: (min|max)_of\((3, NaN|NaN, 3)\)\n.*expected scalar NaN, got 3/.test(failure)
 
 describe('upstream promqltest scripts', () => {
-  if (!existsSync(upstream)) it.skip(`${upstream} is not here`, () => {})
-  else
-    for (const name of scripts(upstream))
-      it(name, () => expect(failuresOf(join(upstream, name), upstreamOptions).filter((failure) => !isNewer(failure))).toEqual([]))
+  if (upstreamScripts.length === 0) it.skip(`${upstreamFolder} is not here`, () => {})
+  for (const { name, path, options } of upstreamScripts)
+    it(name, () => expect(failuresOf(path, options).filter((failure) => !isNewer(failure))).toEqual([]))
 })
 
 describe('own promqltest scripts', () => {
-  for (const name of scripts(own)) {
-    // names are removed at once unless a script is about delaying it
-    const options = { ...upstreamOptions, delayedNameRemoval: name.startsWith('delayed-') }
-    it(name, () => expect(failuresOf(join(own, name), options)).toEqual([]))
-  }
+  for (const { name, path, options } of ownScripts) it(name, () => expect(failuresOf(path, options)).toEqual([]))
 })

@@ -9,7 +9,8 @@ import { freePort, missingPrograms, Process, temporaryDirectory, until } from '.
 import { dataMinutes, dataStartMs, randomQuery, randomSeries } from '../support/promql-cases.ts'
 import { randomHistogramQuery, randomHistograms } from '../support/promql-histogram-cases.ts'
 import { apiRequests } from '../support/api-requests.ts'
-import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
+import { difference, numbersOf, type QueryResponse } from '../support/query-responses.ts'
+import { compressed, encodeV1, withStaleMarkers, type WireSeries } from '../support/remote-write.ts'
 import { Server, ServerHome } from '../support/server.ts'
 
 const isBench = process.env['BENCH'] === '1'
@@ -29,57 +30,6 @@ const reason = whyNot()
 /** A feature that came with 3.16. */
 const isNewest =
   reason === '' && execFileSync(prometheus, ['--help'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).includes('query-cost')
-
-type Point = [timeS: number, value: string]
-type HistogramPoint = [timeS: number, value: { count: string; sum: string; buckets?: [number, string, string, string][] }]
-type Series = { metric: Record<string, string>; value?: Point; histogram?: HistogramPoint; values?: Point[]; histograms?: HistogramPoint[] }
-type Answer =
-  | { status: 'success'; data: { resultType: 'vector' | 'matrix'; result: Series[] } | { resultType: 'scalar' | 'string'; result: Point } }
-  | { status: 'error'; errorType: string; error: string }
-
-const near = (a: string, b: string): boolean => {
-  const [x, y] = [Number(a), Number(b)]
-  return Object.is(x, y) || x === y || Math.abs(x - y) <= 1e-9 * Math.max(1, Math.abs(x), Math.abs(y))
-}
-
-/** JavaScript makes a NaN quiet when it writes it: here staleness markers get their bits back. */
-function withStaleMarkers(message: Uint8Array): Uint8Array {
-  const quiet = [2, 0, 0, 0, 0, 0, 0xf8, 0x7f]
-  for (let at = message.indexOf(2); at !== -1; at = message.indexOf(2, at + 1)) {
-    if (quiet.every((byte, i) => message[at + i] === byte)) message[at + 6] = 0xf0
-  }
-  return message
-}
-
-/** What an answer says: floats as text, histograms as their numbers one after the other, by series and time. */
-function said(answer: Answer): Map<string, string[]> {
-  const out = new Map<string, string[]>()
-  if (answer.status === 'error') return out
-  const { resultType, result } = answer.data
-  if (resultType === 'scalar' || resultType === 'string') return out.set('', [String((result as Point)[0]), (result as Point)[1]])
-  for (const { metric, value, histogram, values, histograms } of result as Series[]) {
-    const numbers: string[] = []
-    for (const [time, text] of values ?? (value === undefined ? [] : [value])) numbers.push(String(time), text)
-    for (const [time, { count, sum, buckets = [] }] of histograms ?? (histogram === undefined ? [] : [histogram]))
-      numbers.push(String(time), count, sum, ...buckets.flat().map(String))
-    out.set(JSON.stringify(Object.entries(metric).sort(([a], [b]) => (a < b ? -1 : 1))), numbers)
-  }
-  return out
-}
-
-/** Null where both say the same. */
-function difference(theirs: Answer, ours: Answer): string | null {
-  if (theirs.status !== ours.status || theirs.status === 'error' || ours.status === 'error') {
-    const kind = (answer: Answer): string => (answer.status === 'error' ? answer.errorType : 'success')
-    return kind(theirs) === kind(ours) ? null : `wanted ${JSON.stringify(theirs).slice(0, 500)}, got ${JSON.stringify(ours).slice(0, 500)}`
-  }
-  const [wanted, got] = [said(theirs), said(ours)]
-  for (const key of new Set([...wanted.keys(), ...got.keys()])) {
-    const [a, b] = [wanted.get(key) ?? [], got.get(key) ?? []]
-    if (a.length !== b.length || !a.every((number, i) => near(number, b[i]!))) return `${key}: wanted ${a.join(' ')}, got ${b.join(' ')}`
-  }
-  return null
-}
 
 describe.skipIf(reason !== '')(`answers like a real Prometheus${reason === '' ? '' : ` (${reason})`}`, () => {
   const directory = temporaryDirectory()
@@ -138,8 +88,8 @@ describe.skipIf(reason !== '')(`answers like a real Prometheus${reason === '' ? 
     directory.remove()
   })
 
-  const ask = async (server: Server, path: string, form: Readonly<Record<string, string>>): Promise<Answer> =>
-    (await (await fetch(`${server.url}/api/v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })).json()) as Answer
+  const ask = async (server: Server, path: string, form: Readonly<Record<string, string>>): Promise<QueryResponse> =>
+    (await (await fetch(`${server.url}/api/v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })).json()) as QueryResponse
 
   /** An answer with its status, members in order, without what differs from run to run. */
   async function whole(server: Server, path: string, form?: Readonly<Record<string, string>>): Promise<unknown> {
@@ -196,7 +146,7 @@ describe.skipIf(reason !== '')(`answers like a real Prometheus${reason === '' ? 
         const [wanted, got] = await Promise.all([ask(theirs, path, form), ask(ours, path, form)])
         const where = `${i}: ${JSON.stringify(form)}`
         expect([where, difference(wanted, got)]).toEqual([where, null])
-        if (wanted.status === 'success' && said(wanted).size > 0) answered++
+        if (wanted.status === 'success' && numbersOf(wanted).size > 0) answered++
       }
       expect(answered).toBeGreaterThan(isBench ? 5_000 : 125)
     },

@@ -148,6 +148,15 @@ export function encodeV2(series: readonly WireSeries[], symbolsFirst = true): Ui
   return out.written()
 }
 
+/** JavaScript makes a NaN quiet when it writes it: here staleness markers get their bits back. */
+export function withStaleMarkers(message: Uint8Array): Uint8Array {
+  const quiet = [2, 0, 0, 0, 0, 0, 0xf8, 0x7f]
+  for (let at = message.indexOf(2); at !== -1; at = message.indexOf(2, at + 1)) {
+    if (quiet.every((byte, i) => message[at + i] === byte)) message[at + 6] = 0xf0
+  }
+  return message
+}
+
 export function compressed(message: Uint8Array): Uint8Array {
   return encodeSnappy(message)
 }

@@ -56,7 +56,8 @@ export function runScript(text: string, options: RunnerOptions = upstreamOptions
   return { evals, problem }
 }
 
-function load(command: Command & { kind: 'load' }, storage: MemoryStorage): string | null {
+/** Appends the samples of a command. @returns the problem, if its classic histograms cannot be converted. */
+export function load(command: Command & { kind: 'load' }, storage: MemoryStorage): string | null {
   for (const { labels, values, startOffsets } of command.series) {
     values.forEach((value, i) => {
       if (value.omitted) return

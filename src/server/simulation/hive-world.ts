@@ -25,10 +25,10 @@ import { openAlertmanager, type OpenAlertmanager } from '../alertmanager/assembl
 import { MemberStorage } from '../hive/member-storage.ts'
 import { Roles } from '../prometheus/roles.ts'
 import { openStorage, type Storage } from '../storage/storage.ts'
-import { alertmanagerConfiguration, nodeConfiguration } from './configuration.ts'
+import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration } from './configuration.ts'
 import { Machine } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
-import { smallWorld } from './small-storage.ts'
+import { smallWorld, type WorldOptions } from './small-storage.ts'
 
 /** A running node. */
 export type HiveNode = Readonly<{ name: string; membership: NodeMembership; member: MemberStorage; storage: Storage; roles: Roles }>
@@ -51,6 +51,10 @@ export type HiveWorldOptions = Readonly<{
   snapshotEveryMs?: number
   /** How long nodes keep samples. Default: for ever. */
   retentionMs?: number
+  /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
+  configuration?: NodeConfiguration
+  /** Replaces settings of the small storage. */
+  storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes'>>
   /** Opens the history of a node, where the hive has a bucket. */
   openHistory?: (
     node: Readonly<{ machine: Machine; logger: Logger; storage: Storage; member: MemberStorage; membership: NodeMembership }>,
@@ -293,6 +297,7 @@ export class HiveWorld {
           dataDirectory: '/data',
           lockFile: false,
           ...smallWorld,
+          ...this.#options.storage,
           blocks: { ...smallWorld.blocks, retentionMs },
           chunkRangeMs,
           ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
@@ -312,7 +317,7 @@ export class HiveWorld {
       clock,
     )
     const history = await openHistory?.({ machine, logger, storage, member, membership })
-    const { settings, loaded } = nodeConfiguration(this.#options.isSending ?? false)
+    const { settings, loaded } = this.#options.configuration ?? nodeConfiguration(this.#options.isSending ?? false)
     const roles = new Roles(settings, storage, loaded, {
       ...parts,
       hostname: name,

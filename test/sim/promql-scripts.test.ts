@@ -1,0 +1,61 @@
+// Every promqltest script on a storage that was restarted between loading and evaluating, and on a hive of three nodes.
+import { readFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { seededRng } from '../../src/base/rng.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
+import { nodeConfiguration } from '../../src/server/simulation/configuration.ts'
+import { calm } from '../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { ownScripts, upstreamScripts } from '../support/promql-scripts.ts'
+import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { runStored, type Write } from '../support/stored-scripts.ts'
+
+const chunkRangeMs = 7_200_000
+/** Hints of native histograms depend on where chunks end, so chunks have their usual size. */
+const usual = { samplesPerChunk: 120, startTimes: true }
+
+const restarted = (how: 'stop' | 'crash', workers: number) => async (write: Write) => {
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), 0, { ...smallWorld, ...usual, chunkRangeMs, shards: 2, workers })
+  const first = await world.open()
+  await world.run(write(first))
+  if (how === 'stop') await world.run(first.close())
+  world.crash()
+  const storage = await world.open()
+  return { storage, clock: world.clock, run: (promise) => world.run(promise), end: () => world.run(storage.close()) }
+}
+
+const { settings } = nodeConfiguration(false)
+const idle = { settings, loaded: loadConfiguration(settings, { readFile: () => Buffer.from('global: {}\n'), glob: () => [] }) }
+
+async function hive(write: Write) {
+  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs, configuration: idle, storage: usual })
+  calm(world)
+  for (const name of ['a', 'b', 'c']) {
+    world.startNode(name)
+    await world.clock.advance(1_000)
+  }
+  const leaders = () => new Set(world.node('a')?.membership.table.rows.map(({ ready }) => ready[0]))
+  while (world.nodes.length < 3 || leaders().size < 3) await world.clock.advance(1_000)
+  await world.run(write(world.node('a').storage))
+  return { storage: world.node('b').storage, clock: world.machine('b').clock, run: (promise) => world.run(promise), end: () => world.end() }
+}
+
+describe.each([
+  ['after a restart', restarted('stop', 1)],
+  ['after a crash, with two workers', restarted('crash', 2)],
+  ['on a hive', hive],
+])('promqltest scripts %s', (_, open) => {
+  for (const { name, path, options } of [...ownScripts, ...upstreamScripts]) {
+    it(
+      name,
+      async () => {
+        const text = readFileSync(path, 'utf8')
+        const { queries, failures } = await runStored(text, options, open)
+        expect(failures).toEqual([])
+        expect(queries).toBe(text.match(/^\s*eval/gm)?.length ?? 0)
+      },
+      180_000,
+    )
+  }
+})
