@@ -5,9 +5,9 @@ x-nats: &nats
   image: nats:2-alpine
   restart: unless-stopped
   healthcheck: { test: [CMD, wget, -qO-, 'http://localhost:8222/healthz'], interval: 2s, retries: 30 }
+# No `image`: Compose builds the services at the same time, which can fail if they share a tag. They share all layers anyway.
 x-promhive: &promhive
   build: .
-  image: promhive
   restart: unless-stopped
 x-node: &node
   <<: *promhive
