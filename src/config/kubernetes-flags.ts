@@ -21,6 +21,10 @@ export const kubernetesFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<namespace/name>' },
     'Prometheus resource whose selectors, scrape classes, limits and intervals apply, instead of the selectors in flags.',
   ),
+  'kubernetes.monitors.file-namespaces': words(
+    { initial: '', placeholder: '<names>' },
+    'Namespaces whose resources may name files of this server, such as bearerTokenFile, separated by commas; * for all. Default: all, with a warning.',
+  ),
   'kubernetes.monitors.kubeconfig-file': text(
     { initial: '', placeholder: '<path>' },
     'Kubeconfig for access to the API server from outside the cluster.',

@@ -10,6 +10,7 @@ import type { Timer } from '../ports/clock.ts'
 import { alertmanagerSections, type AlertmanagerConfigSpec, type AlertmanagerSections } from './alertmanager-sections.ts'
 import { AssetWatches, NotReadYet } from './assets.ts'
 import { reportRejected, type EventPorts } from './events.ts'
+import { checkFileAccess, type FileAccess } from './file-access.ts'
 import { resourcePaths } from './kinds.ts'
 
 export type AlertmanagerConfigOptions = Readonly<{
@@ -21,6 +22,7 @@ export type AlertmanagerConfigOptions = Readonly<{
   selector: string
   /** Whether routes match only alerts of their resource's namespace. */
   isEnforced: boolean
+  fileAccess: FileAccess
 }>
 export type AlertmanagerConfigPorts = Pick<DiscoveryPorts, 'clock' | 'disk' | 'environment' | 'kubernetes' | 'log' | 'userAgent'> &
   Readonly<{ registry: MetricsRegistry; hostname: string }>
@@ -32,6 +34,8 @@ type Entry = {
   state: State
   /** The last reported problem, with the generation of the resource. */
   told: string
+  /** The last warning about files that was logged. */
+  fileWarning: string
   assets: ReadonlySet<string>
 }
 type RawConfig = RawObject & Readonly<{ metadata?: Readonly<{ generation?: number }>; spec?: AlertmanagerConfigSpec }>
@@ -52,7 +56,8 @@ export class AlertmanagerConfigs {
   readonly #lists: Collection<Entry['resource']>[] = []
   readonly #gauge: Numbers
   readonly #first = Promise.withResolvers<void>()
-  #waitingFor = 0
+  /** Namespaces whose list has not been read yet, and whether a request for it has failed. */
+  readonly #unread = new Map<string, 'pending' | 'failed'>()
   #timer: Timer | null = null
   #told = ''
 
@@ -84,11 +89,7 @@ export class AlertmanagerConfigs {
     const { namespaces, selector } = this.#options
     for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
       const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
-      this.#waitingFor++
-      const done = (): void => {
-        this.#waitingFor--
-        this.#schedule()
-      }
+      this.#unread.set(namespace, 'pending')
       const list = this.#collection<Entry['resource']>(`apis/${version}/${within}${plural}`, {
         selector: { label: selector, field: '' },
         read: readConfig,
@@ -97,11 +98,19 @@ export class AlertmanagerConfigs {
           const known = this.#entries.get(key)
           if (now === undefined) this.#entries.delete(key)
           else if (known !== undefined) known.resource = now
-          else this.#entries.set(key, { resource: now, sections: null, state: 'waiting', told: '', assets: new Set() })
+          else this.#entries.set(key, { resource: now, sections: null, state: 'waiting', told: '', fileWarning: '', assets: new Set() })
           this.#schedule()
         },
-        synced: done,
-        failed: () => {},
+        synced: () => {
+          this.#unread.delete(namespace)
+          this.#schedule()
+        },
+        failed: () => {
+          // A namespace without permissions must not hold back the others
+          if (this.#unread.get(namespace) !== 'pending') return
+          this.#unread.set(namespace, 'failed')
+          this.#schedule()
+        },
       })
       this.#lists.push(list)
       list.start()
@@ -134,14 +143,14 @@ export class AlertmanagerConfigs {
   }
 
   #schedule(): void {
-    if (this.#waitingFor > 0) return
+    if ([...this.#unread.values()].includes('pending')) return
     this.#timer ??= this.#ports.clock.after(settleMs, () => {
       this.#timer = null
       this.look()
       const now = JSON.stringify(this.sections())
       if (now !== this.#told) this.#changed()
       this.#told = now
-      if (![...this.#entries.values()].some(({ state }) => state === 'waiting')) this.#first.resolve()
+      if (this.#unread.size === 0 && ![...this.#entries.values()].some(({ state }) => state === 'waiting')) this.#first.resolve()
     })
   }
 
@@ -152,6 +161,10 @@ export class AlertmanagerConfigs {
     entry.state = 'used'
     let why = ''
     try {
+      const warning = checkFileAccess(resource, this.#options.fileAccess)
+      if (warning !== '' && warning !== entry.fileWarning)
+        this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
+      entry.fileWarning = warning
       const sections = alertmanagerSections(resource, this.#options.isEnforced, this.#assets.of(namespace, assets))
       why = this.#check([sections]) ?? ''
       entry.sections = why === '' ? sections : null

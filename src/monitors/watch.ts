@@ -22,6 +22,7 @@ import { AssetWatches, NotReadYet } from './assets.ts'
 import { Bindings, readBinding, type Workload } from './bindings.ts'
 import { derive, type Derived, type DeriveOptions } from './derive.ts'
 import { reportRejected, type EventPorts } from './events.ts'
+import { checkFileAccess, type FileAccess } from './file-access.ts'
 import { resourcePaths } from './kinds.ts'
 import { monitorKinds, readResource, type MonitorKind, type Resource, type Section } from './resource.ts'
 import type { LabelSelector } from './selector.ts'
@@ -36,6 +37,7 @@ export type MonitorOptions = Readonly<{
   selector: LabelSelector
   /** `namespace/name` of a Prometheus resource whose selectors and settings are used; '' = the selectors above. */
   prometheus: string
+  fileAccess: FileAccess
 }>
 
 /** The jobs and groups of all resources. Unchanged ones stay the same objects. */
@@ -58,6 +60,8 @@ type Entry = {
   reason: string
   /** Generation and message of the last event. */
   told: string
+  /** The last warning about files that was logged. */
+  fileWarning: string
   /** Secrets and ConfigMaps that the resource names. */
   assets: ReadonlySet<string>
 }
@@ -257,11 +261,25 @@ export class Monitors {
         changed: (_, key, __, now) => {
           const id = `${kind}/${key}`
           const known = this.#entries.get(id)
+          if (known !== undefined && now !== undefined && !this.#dirty.has(id) && differsOnlyInStatus(known.resource, now)) {
+            // Usually this program's own status write, which needs no new conversion
+            known.resource = now
+            return this.#updateBinding(id, known)
+          }
           if (now === undefined) {
             this.#entries.delete(id)
             this.#bindings.forget(id)
           } else if (known !== undefined) known.resource = now
-          else this.#entries.set(id, { resource: now, derived: null, state: 'waiting', reason: '', told: '', assets: new Set() })
+          else
+            this.#entries.set(id, {
+              resource: now,
+              derived: null,
+              state: 'waiting',
+              reason: '',
+              told: '',
+              fileWarning: '',
+              assets: new Set(),
+            })
           this.#dirty.add(id)
           this.#schedule(settleMs)
         },
@@ -325,7 +343,8 @@ export class Monitors {
     let failed = false
     try {
       let sliceEndMs = clock.monotonicMs() + sliceMs
-      for (const id of this.#dirty) {
+      // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back all results
+      for (const id of Array.from(this.#dirty)) {
         this.#dirty.delete(id)
         if (this.#look(id)) this.#unsent = true
         if (clock.monotonicMs() < sliceEndMs) continue
@@ -373,6 +392,7 @@ export class Monitors {
       entry.reason = unselected
       if (unselected !== '') entry.state = 'unselected'
       else {
+        if (resource.kind !== 'PrometheusRule') this.#checkFiles(entry)
         const global = settings.namespace === '' ? this.#fileGlobal : globalSection(settings.prometheus)
         const now = derive(resource, this.#assets.of(resource.namespace, assets), { ...this.#checks, settings, global })
         entry.derived = before !== null && sameValue(before, now) ? before : now
@@ -383,7 +403,7 @@ export class Monitors {
       if (entry.state === 'waiting') entry.derived = before
     }
     entry.assets = assets
-    if (entry.state !== 'waiting') this.#bindings.want(id, resource, entry.state === 'unselected' ? null : entry.reason)
+    this.#updateBinding(id, entry)
     // a new event for each generation of the resource, because Kubernetes deletes events after an hour
     const news = entry.state === 'rejected' ? `${resource.generation} ${entry.reason}` : ''
     if (news !== '' && news !== entry.told) this.#report(resource, entry.reason)
@@ -391,9 +411,25 @@ export class Monitors {
     return entry.derived !== before
   }
 
+  #updateBinding(id: string, { resource, state, reason }: Entry): void {
+    if (state !== 'waiting') this.#bindings.want(id, resource, state === 'unselected' ? null : reason)
+  }
+
+  /** Throws if the resource names files and may not. */
+  #checkFiles(entry: Entry): void {
+    const { kind, namespace, name } = entry.resource
+    const warning = checkFileAccess(entry.resource, this.#options.fileAccess)
+    if (warning !== '' && warning !== entry.fileWarning) this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
+    entry.fileWarning = warning
+  }
+
   #report(resource: Resource, why: string): void {
     const { kind, namespace, name } = resource
     this.#ports.log.warn({ kind, namespace, name, err: why }, 'Cannot use a resource of prometheus-operator')
     void reportRejected(resource, why, this.#eventPorts)
   }
+}
+
+function differsOnlyInStatus(a: Resource, b: Resource): boolean {
+  return sameValue({ ...a, binding: null }, { ...b, binding: null })
 }

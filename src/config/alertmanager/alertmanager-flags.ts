@@ -99,6 +99,10 @@ const alertmanagerFlagTable = flagTable({
     'Use only AlertmanagerConfigs with these labels, such as alertmanagerConfig=main.',
   ),
   'kubernetes.configs.any-namespace': bool('Apply the routes of AlertmanagerConfigs to alerts of all namespaces, not only of their own.'),
+  'kubernetes.configs.file-namespaces': words(
+    { initial: '', placeholder: '<names>' },
+    'Namespaces whose AlertmanagerConfigs may name files of this server, such as botTokenFile, separated by commas; * for all. Default: all, with a warning.',
+  ),
   'kubernetes.configs.kubeconfig-file': text(
     { initial: '', placeholder: '<path>' },
     'Kubeconfig for access to the API server from outside the cluster.',

@@ -1,6 +1,5 @@
 // Adds AlertmanagerConfigs from Kubernetes to the configuration file of an Alertmanager.
 import { hostname } from 'node:os'
-import { parse } from 'yaml'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
@@ -12,15 +11,9 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Http } from '../../ports/http.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { nodePrograms } from '../../ports/node/programs.ts'
+import { printFlow, printJson } from '../../yaml/flow.ts'
+import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
 import type { AlertmanagerSettings } from './settings.ts'
-
-type File = Readonly<{
-  global?: unknown
-  route: Readonly<{ routes?: readonly unknown[] }>
-  receivers?: readonly unknown[]
-  inhibit_rules?: readonly unknown[]
-  time_intervals?: readonly unknown[]
-}>
 
 export type ConfigPorts = Readonly<{ clock: Clock; http: Http; metrics: MetricsRegistry; logger: Logger }>
 
@@ -45,9 +38,9 @@ export function followConfigs(
     },
     (sections) => {
       // Added to the global settings of the file, and to nothing else of it
-      const { global } = parse(text()) as File
-      const alone = { ...(global !== undefined && { global }), route: { receiver: 'default' }, receivers: [{ name: 'default' }] }
-      const { problems } = parseAlertmanagerConfig(withSections(JSON.stringify(alone), sections), '', options.matcherMode)
+      const global = valueAt(parseYaml(text(), '').root, 'global')
+      const alone = `{global: ${global === undefined ? 'null' : printFlow(global)}, route: {receiver: default}, receivers: [{name: default}]}`
+      const { problems } = parseAlertmanagerConfig(withSections(alone, sections), '', options.matcherMode)
       return problems.length === 0 ? null : problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ')
     },
     changed,
@@ -59,17 +52,37 @@ const configOptions = (flags: AlertmanagerFlags) => ({
   namespaces: flags['kubernetes.configs.namespaces'].filter((name) => name !== ''),
   selector: flags['kubernetes.configs.selector'],
   isEnforced: !flags['kubernetes.configs.any-namespace'],
+  fileAccess: {
+    namespaces: flags['kubernetes.configs.file-namespaces'].filter((name) => name !== ''),
+    flag: 'kubernetes.configs.file-namespaces',
+  },
 })
 
 /** Adds the sections of the resources to a configuration file. Their routes come first, and pass alerts on to those of the file. */
 export function withSections(text: string, sections: readonly AlertmanagerSections[]): string {
   if (sections.length === 0) return text
-  const file = parse(text, { merge: true }) as File
-  return JSON.stringify({
-    ...file,
-    route: { ...file.route, routes: [...sections.flatMap(({ routes }) => routes), ...(file.route.routes ?? [])] },
-    receivers: [...sections.flatMap(({ receivers }) => receivers), ...(file.receivers ?? [])],
-    inhibit_rules: [...sections.flatMap(({ inhibitRules }) => inhibitRules), ...(file.inhibit_rules ?? [])],
-    time_intervals: [...sections.flatMap(({ timeIntervals }) => timeIntervals), ...(file.time_intervals ?? [])],
+  const { root } = parseYaml(text, '')
+  const route = valueAt(root, 'route')
+  const extended = (map: YamlNode | undefined, key: string, added: keyof AlertmanagerSections): string => {
+    const own = valueAt(map, key)
+    const items = [...sections.flatMap((one) => one[added].map(printJson)), ...(own?.kind === 'list' ? own.items.map(printFlow) : [])]
+    return `[${items.join(', ')}]`
+  }
+  return printWith(root, {
+    route: printWith(route, { routes: extended(route, 'routes', 'routes') }),
+    receivers: extended(root, 'receivers', 'receivers'),
+    inhibit_rules: extended(root, 'inhibit_rules', 'inhibitRules'),
+    time_intervals: extended(root, 'time_intervals', 'timeIntervals'),
   })
+}
+
+const pairsOf = (map: YamlNode | undefined) => (map?.kind === 'map' ? map.pairs : [])
+const valueAt = (map: YamlNode | undefined, name: string): YamlNode | undefined =>
+  pairsOf(map).findLast(({ key }) => key.text === name)?.value
+
+/** Prints a map, with the given YAML texts as the values of some keys. */
+function printWith(map: YamlNode | undefined, replaced: Readonly<Record<string, string>>): string {
+  const kept = pairsOf(map).filter(({ key }) => !Object.hasOwn(replaced, key.text))
+  const pairs = [...kept.map(({ key, value }) => [printFlow(key), printFlow(value)]), ...Object.entries(replaced)]
+  return `{${pairs.map((pair) => pair.join(': ')).join(', ')}}`
 }

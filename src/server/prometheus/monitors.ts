@@ -100,6 +100,10 @@ function monitorOptions({ flags }: Settings): MonitorOptions {
     namespaceSelector: selector('kubernetes.monitors.namespace-selector'),
     selector: selector('kubernetes.monitors.selector'),
     prometheus,
+    fileAccess: {
+      namespaces: flags['kubernetes.monitors.file-namespaces'].filter((name) => name !== ''),
+      flag: 'kubernetes.monitors.file-namespaces',
+    },
   }
 }
 

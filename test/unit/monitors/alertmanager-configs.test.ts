@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { AlertmanagerConfigs } from '../../../src/monitors/alertmanager-configs.ts'
+import { withSections } from '../../../src/server/alertmanager/kubernetes-configs.ts'
 import { discoveryBench } from '../../support/discovery.ts'
-import { KubernetesApi } from '../../support/kubernetes-api.ts'
+import { KubernetesApi, status } from '../../support/kubernetes-api.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-configs-'))
 const kubeconfigFile = join(directory, 'config')
@@ -20,6 +22,7 @@ const config = (name, apiURL) => ({
   metadata: { name, namespace: 'shop', uid: name, generation: 1 },
   spec: { route: { receiver: 'r' }, receivers: [{ name: 'r', slackConfigs: [{ apiURL }] }] },
 })
+const fileAccess = { namespaces: ['monitoring'], flag: 'kubernetes.configs.file-namespaces' }
 const secret = (url) => ({ metadata: { name: 'slack', namespace: 'shop' }, data: { url: Buffer.from(url).toString('base64') } })
 
 it('are handed over with their secrets; a wrong one is left out and told of', async () => {
@@ -31,7 +34,7 @@ it('are handed over with their secrets; a wrong one is left out and told of', as
   api.put('alertmanagerconfigs', config('refused', { name: 'slack', key: 'url' }))
   api.put('secrets', secret('http://one'))
   let changes = 0
-  const options = { kubeconfigFile, namespaces: [], selector: '', isEnforced: true }
+  const options = { kubeconfigFile, namespaces: [], selector: '', isEnforced: true, fileAccess }
   const check = ([{ receivers }]) => (receivers[0].name.includes('refused') ? 'no such thing' : null)
   const ports = { ...bench.ports, registry: new MetricsRegistry(), hostname: 'me' }
   const configs = new AlertmanagerConfigs(options, ports, check, () => changes++)
@@ -57,3 +60,68 @@ it('are handed over with their secrets; a wrong one is left out and told of', as
   expect(urls()).toEqual([])
   configs.stop()
 })
+
+/** Names of the receivers in use, and the notes of events. */
+async function follow(fill, namespaces = []) {
+  const bench = discoveryBench()
+  const api = new KubernetesApi()
+  bench.network.serve('api:8001', api.handler)
+  fill(api)
+  const ports = { ...bench.ports, registry: new MetricsRegistry(), hostname: 'me' }
+  const options = { kubeconfigFile, namespaces, selector: '', isEnforced: true, fileAccess }
+  const configs = new AlertmanagerConfigs(options, ports, () => null, () => {}) // prettier-ignore
+  configs.start()
+  await bench.clock.advance(2_000)
+  configs.stop()
+  return { used: configs.sections().map(({ receivers }) => receivers[0].name), notes: api.all('events').map(({ note }) => note) }
+}
+const withReceiver = (namespace, lists) => ({
+  metadata: { name: 'a', namespace, uid: namespace, generation: 1 },
+  spec: { route: { receiver: 'r' }, receivers: [{ name: 'r', ...lists }] },
+})
+
+it.each([
+  [{ telegramConfigs: [{ botTokenFile: '/token', apiURL: 'http://127.0.0.1:1', chatID: 1 }] }, 'telegramConfigs[0].botTokenFile'],
+  [{ pushoverConfigs: [{ userKeyFile: '/token' }] }, 'pushoverConfigs[0].userKeyFile'],
+  [{ webhookConfigs: [{ httpConfig: { tlsConfig: { keyFile: '/key' } } }] }, 'webhookConfigs[0].httpConfig.tlsConfig.keyFile'],
+])('only listed namespaces may name files: %j', async (lists, field) => {
+  const { used, notes } = await follow((api) =>
+    ['shop', 'monitoring'].map((one) => api.put('alertmanagerconfigs', withReceiver(one, lists))),
+  )
+  expect(used).toEqual(['monitoring/a/r'])
+  expect(notes).toEqual([expect.stringContaining(`receivers[0].${field}: resources in namespace shop may not name files`)])
+})
+
+it('a namespace without permissions does not hold back the others', async () => {
+  const fill = (api) => {
+    api.put('alertmanagerconfigs', withReceiver('shop', {}))
+    api.refusals.set('bank/alertmanagerconfigs', status(403, 'forbidden'))
+  }
+  expect((await follow(fill, ['bank', 'shop'])).used).toEqual(['shop/a/r'])
+})
+
+const file = `global: {smtp_require_tls: no}
+route:
+  receiver: 007
+  routes:
+    - {match: {version: 1.10, page: yes, id: 0x1F, day: 2024-01-02}, continue: on}
+receivers:
+  - name: 007
+    webhook_configs:
+      - &hook {url: 'http://127.0.0.1:1', send_resolved: yes, max_alerts: 010}
+      - {<<: *hook, send_resolved: Off}
+    telegram_configs:
+      - chat_id: -1001234567890123456
+        bot_token: 12:34
+        message: "a, b\\u2028\\x7f"
+inhibit_rules:
+`
+it.each([['LF', file], ['CR', file.replaceAll('\n', '\r')], ['a second document', `${file}---\n`]])('the file means the same once resources are added: %s', (_, text) => {
+  const alone = parseAlertmanagerConfig(text, 'a.yml')
+  const added = { routes: [{ receiver: 'shop/a/r' }], receivers: [{ name: 'shop/a/r' }], inhibitRules: [], timeIntervals: [] }
+  const { config, problems } = parseAlertmanagerConfig(withSections(text, [added]), 'a.yml')
+  expect([alone.problems, problems]).toEqual([[], []])
+  expect(config.receivers.slice(1)).toEqual(alone.config.receivers)
+  expect(JSON.stringify({ ...config.route, routes: config.route.routes.slice(1) })).toBe(JSON.stringify(alone.config.route))
+  expect(config.route.routes[0].receiver).toBe('shop/a/r')
+}) // prettier-ignore

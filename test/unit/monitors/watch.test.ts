@@ -33,13 +33,21 @@ const rule = (name: string, expr: string): KubernetesObject => ({
   spec: { groups: [{ name: 'g', rules: [{ record: 'x', expr }] }] },
 })
 
-async function world(fill: (api: KubernetesApi) => void, given: Partial<MonitorOptions> = {}) {
+/** A clock on which every conversion uses up its slice, and other work takes 50 ms between two slices. */
+function busy(clock) {
+  let spentMs = 0
+  const own = { monotonicMs: () => clock.monotonicMs() + (spentMs += 10), sleep: (ms, ...rest) => clock.sleep(ms || 50, ...rest) }
+  return new Proxy(clock, { get: (_, name) => own[name] ?? clock[name].bind(clock) })
+}
+const fileAccess = { namespaces: [], flag: 'kubernetes.monitors.file-namespaces' }
+
+async function world(fill: (api: KubernetesApi) => void, given: Partial<MonitorOptions> = {}, { isBusy = false } = {}) {
   const bench = discoveryBench()
   const api = new KubernetesApi()
   bench.network.serve('api:8001', api.handler)
   fill(api)
   const handed: MonitorWork[] = []
-  const everything = { kubeconfigFile, namespaces: [], namespaceSelector: {}, selector: {}, prometheus: '' }
+  const everything = { kubeconfigFile, namespaces: [], namespaceSelector: {}, selector: {}, prometheus: '', fileAccess }
   const monitors = new Monitors(
     { ...everything, ...given },
     { scrape_interval: '15s' },
@@ -47,11 +55,12 @@ async function world(fill: (api: KubernetesApi) => void, given: Partial<MonitorO
       checks: ruleChecks(allFeatures),
       features: {},
       promql: allFeatures,
-      supported: new Set(['kubernetes_sd_configs', 'static_configs']),
+      supported: new Set(['kubernetes_sd_configs', 'static_configs', 'file_sd_configs', 'docker_sd_configs']),
       tlsProblem,
     },
     {
       ...bench.ports,
+      ...(isBusy && { clock: busy(bench.clock) }),
       registry: new MetricsRegistry(),
       hostname: 'me',
       workload: { namespace: 'monitoring', name: 'promhive' },
@@ -235,6 +244,63 @@ it('a kind that may not be read is told, and the others work', async () => {
   api.refusals.clear()
   await clock.advance(10_000)
   expect(monitors.status().problems).toEqual([])
+})
+
+it('provides jobs on a busy machine while resources keep changing', async () => {
+  const pods = (i, interval) => ({ metadata: { name: `m${i}`, namespace: 'shop' }, spec: { podMetricsEndpoints: [{ interval }] } })
+  const fill = (api) => Array.from({ length: 40 }, (_, i) => api.put('podmonitors', pods(i, '1m')))
+  const { bench, api, jobs } = await world(fill, {}, { isBusy: true })
+  for (let i = 0; i < 100; i++) {
+    api.put('podmonitors', pods(i % 40, `${100 + i}s`))
+    await bench.clock.advance(40)
+  }
+  expect(Object.keys(jobs())).toHaveLength(40)
+})
+
+it('does not convert a resource again for its own status write, and restores a status that was removed', async () => {
+  let conversions = 0
+  const { bench, api, monitors } = await world((fill) => fill.put('servicemonitors', monitor('web', { port: 'metrics' })), {
+    selector: {
+      get matchLabels() {
+        conversions++
+        return {}
+      },
+    },
+  })
+  const before = conversions
+  await bench.clock.advance(10_000)
+  expect(api.all('servicemonitors')[0].status.bindings).toHaveLength(1)
+  api.put('servicemonitors', monitor('web', { port: 'metrics' }))
+  await bench.clock.advance(10_000)
+  expect(api.all('servicemonitors')[0].status.bindings).toHaveLength(1)
+  expect([conversions, monitors.status().resources[0].state]).toEqual([before, 'used'])
+})
+
+const namingFiles = [
+  ['servicemonitors', { endpoints: [{ bearerTokenFile: '/token' }] }, 'endpoints[0].bearerTokenFile'],
+  ['servicemonitors', { endpoints: [{}, { tlsConfig: { caFile: '/ca' } }] }, 'endpoints[1].tlsConfig.caFile'],
+  ['podmonitors', { podMetricsEndpoints: [{ authorization: { credentialsFile: '/token' } }] }, 'podMetricsEndpoints[0].authorization.credentialsFile'],
+  ['probes', { prober: { url: 'prober' }, targets: { staticConfig: {} }, bearerTokenFile: '/token' }, 'bearerTokenFile'],
+  ['scrapeconfigs', { fileSDConfigs: [{ files: ['/a.json'] }] }, 'fileSDConfigs[0].files'],
+  ['scrapeconfigs', { dockerSDConfigs: [{ host: 'unix:///a.sock' }] }, 'dockerSDConfigs[0].host'],
+] // prettier-ignore
+it.each(namingFiles)('only listed namespaces may name files: %s %j', async (kind, spec, field) => {
+  const fill = (api) => ['shop', 'monitoring'].map((name) => api.put(kind, { metadata: { name, namespace: name }, spec }))
+  const restricted = await world(fill, { fileAccess: { ...fileAccess, namespaces: ['monitoring'] } })
+  const refusal = expect.stringContaining(`rejected: ${field}: resources in namespace shop may not name files`)
+  expect(restricted.states()).toEqual({ monitoring: 'used', shop: refusal })
+  expect(Object.keys(restricted.jobs()).filter((name) => name.includes('shop'))).toEqual([])
+  for (const [namespaces, warnings] of [[[], 2], [['*'], 0]]) {
+    const { states, bench } = await world(fill, { fileAccess: { ...fileAccess, namespaces } })
+    expect(states()).toEqual({ monitoring: 'used', shop: 'used' })
+    expect(bench.logged.filter(({ message }) => message === 'A resource names files')).toHaveLength(warnings)
+  } // prettier-ignore
+})
+
+it('labels, parameters and empty fields are not files', async () => {
+  const spec = { params: { file: ['a'] }, staticConfigs: [{ targets: ['a:1'], labels: { log_file: '/a' } }], tlsConfig: { caFile: '' } }
+  const fill = (api) => api.put('scrapeconfigs', { metadata: { name: 'web', namespace: 'shop' }, spec })
+  expect((await world(fill, { fileAccess: { ...fileAccess, namespaces: ['monitoring'] } })).states()).toEqual({ web: 'used' })
 })
 
 it.each(['a in (b', 'a==b=c', 'a b', ',', 'a,'])('"%s" is no selector', (text) =>

@@ -1,0 +1,43 @@
+// Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author could read the token of the
+// service account, and with it every Secret that the pod may read.
+import { PromhiveError } from '../base/errors.ts'
+import { snakeCase } from './resource.ts'
+
+export type FileAccess = Readonly<{
+  /** Namespaces whose resources may name files; `*` = all. Empty = all, with a warning for each such resource. */
+  namespaces: readonly string[]
+  /** The flag that sets `namespaces`, for messages. */
+  flag: string
+}>
+
+/** Keys of the configuration files whose values are paths. Fields are compared by these names, because most are converted without a list of known ones. */
+const pathKey = /(?:^|_)(?:files?|file_path|key_path)$/
+/** Maps whose keys the user chooses, such as a label `log_file`. */
+const userMaps = new Set(['labels', 'matchLabels', 'params', 'endpointParams', 'proxyConnectHeader', 'attributes', 'nodeMeta'])
+
+/**
+ * Returns a warning if the resource names files and no namespaces are configured, otherwise ''.
+ * @throws PromhiveError CONFIG_INVALID if it names files and may not.
+ */
+export function checkFileAccess({ namespace, spec }: Readonly<{ namespace: string; spec: unknown }>, access: FileAccess): string {
+  if (access.namespaces.includes('*') || access.namespaces.includes(namespace)) return ''
+  const fields = fileFields(spec, '').join(', ')
+  if (fields === '') return ''
+  if (access.namespaces.length === 0) return `${fields}: its author can read any file of this pod; restrict this with --${access.flag}`
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    `${fields}: resources in namespace ${namespace} may not name files: use a Secret, or add the namespace to --${access.flag} (fileNamespaces in the Helm chart)`,
+  )
+}
+
+/** The fields that name files, such as `endpoints[0].bearerTokenFile`. */
+function fileFields(value: unknown, place: string): string[] {
+  if (Array.isArray(value)) return value.flatMap((item: unknown, i) => fileFields(item, `${place}[${i}]`))
+  if (typeof value !== 'object' || value === null) return []
+  return Object.entries(value).flatMap(([key, inner]: [string, unknown]) => {
+    if (userMaps.has(key) || inner === null || inner === '') return []
+    const field = place === '' ? key : `${place}.${key}`
+    const isSocket = key === 'host' && typeof inner === 'string' && /^\s*unix:/i.test(inner)
+    return isSocket || pathKey.test(snakeCase(key)) ? [field] : fileFields(inner, field)
+  })
+}

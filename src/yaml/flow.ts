@@ -1,0 +1,19 @@
+// Prints a tree on one line, so that parsing the text gives the same values. Scalars keep their spelling: only a schema knows whether `yes` or `1.10` is text.
+import { resolveScalar } from './scalar.ts'
+import type { YamlNode } from './tree.ts'
+
+export function printFlow(node: YamlNode): string {
+  if (node.kind === 'list') return `[${node.items.map(printFlow).join(', ')}]`
+  if (node.kind === 'map') return `{${node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`).join(', ')}}`
+  const { tag } = resolveScalar(node)
+  if (tag === '!!null') return 'null'
+  return tag === '!!str' || tag === '!!timestamp' ? printJson(node.text) : node.text
+}
+
+/** JSON that is also valid YAML, which refuses some control characters and takes others for line ends. */
+export function printJson(value: unknown): string {
+  return JSON.stringify(value).replace(
+    /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}
