@@ -12,6 +12,8 @@ import type { GossipedState, StateOptions } from './state-options.ts'
 
 type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; expiresAtMs: number }>
 
+const futureMsMax = 86_400_000
+
 export class NotificationStore implements NotificationLog, GossipedState {
   readonly key = 'nfl'
   broadcast: (data: Uint8Array) => void = () => {}
@@ -54,7 +56,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     splitDelimited(entry.bytes, (delimited) => (message = delimited.message))
     const { sentAtNs, expiresAtNs: _, ...notification } = decodeNotification(message)
     this.#metrics.querySeconds.observe((clock.monotonicMs() - startMs) / 1000)
-    return { ...notification, sentAtMs: nsToMs(sentAtNs) }
+    return { ...notification, sentAtMs: this.#isFuture(sentAtNs) ? 0 : nsToMs(sentAtNs) }
   }
 
   async record(notification: Notification, keepMs: number, sentAtMs?: number): Promise<void> {
@@ -64,7 +66,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     // always newer than the last entry, even if the clock has not advanced or a peer's clock is ahead
     const lastNs = this.#entries.get(key)?.sentAtNs ?? 0n
     const stampNs = msToNs(sentAtMs ?? nowMs)
-    const sentAtNs = lastNs < stampNs ? stampNs : lastNs + 1n
+    const sentAtNs = lastNs < stampNs || this.#isFuture(lastNs) ? stampNs : lastNs + 1n
     const expiresAtMs = nowMs + keepMs
     const bytes = encodeNotification({ ...notification, sentAtNs, expiresAtNs: msToNs(expiresAtMs) })
     this.#entries.set(key, { bytes, sentAtNs, expiresAtMs })
@@ -104,6 +106,16 @@ export class NotificationStore implements NotificationLog, GossipedState {
     if (end < data.length) logger.warn({ bytes: data.length - end }, 'A peer sent notifications that are not whole')
   }
 
+  /** Whether a wrong clock has dated an entry in the future. Such an entry counts as the oldest, or it would hold back repeated notifications until that time. */
+  #isFuture(sentAtNs: bigint): boolean {
+    return nsToMs(sentAtNs) > this.#options.clock.nowMs() + futureMsMax
+  }
+
+  #replaces(sentAtNs: bigint, knownNs: bigint): boolean {
+    const isKnownFuture = this.#isFuture(knownNs)
+    return this.#isFuture(sentAtNs) === isKnownFuture ? sentAtNs > knownNs : isKnownFuture
+  }
+
   /** Stores an entry if it is newer than the known one and has not expired. @returns the stored bytes, or null */
   #keep(message: Uint8Array, whole: Uint8Array): Uint8Array | null {
     const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, true)
@@ -111,7 +123,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     if (expiresAtMs <= this.#options.clock.nowMs()) return null
     const key = notificationKey(groupKey, receiver)
     const before = this.#entries.get(key)
-    if (before !== undefined && before.sentAtNs >= sentAtNs) return null
+    if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null
     const bytes = whole.slice()
     this.#entries.set(key, { bytes, sentAtNs, expiresAtMs })
     return bytes

@@ -72,3 +72,18 @@ it('a damaged message costs what lies behind it, which is kept aside', async () 
   expect(['a', 'b', 'c'].filter((group) => after.lookUp(group, receiver) !== null)).toEqual(['a'])
   expect(disk.stat('/data/nflog.damaged').sizeBytes).toBe(2 * size)
 })
+
+it('an entry of a clock that was a year ahead does not hold back later notifications', async () => {
+  const yearMs = 365 * 24 * hourMs
+  const clock = simulatedClock(1e12 + yearMs)
+  const [here, there] = [openNotifications(clock), openNotifications(clock)]
+  await here.record(notification('g', [1n]), hourMs)
+  const future = here.encode()
+  there.merge(future, false)
+  clock.jumpWall(-yearMs)
+  expect(here.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(1n), sentAtMs: 0 })
+  await here.record(notification('g', [2n]), hourMs)
+  there.merge(here.encode(), false)
+  here.merge(future, false)
+  for (const log of [here, there]) expect(log.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(2n), sentAtMs: 1e12 })
+})
