@@ -99,7 +99,9 @@ export class HiveShipping {
 
   /** The time up to which no uploads are needed any more; −∞ if the bucket has no samples of this hive. */
   get #behindMs(): number {
-    return Math.max(this.#emptyUntilMs, this.#parts.uploadedUntilMs())
+    // windows that were found empty while the clock was ahead are still to come
+    const emptyUntilMs = this.#emptyUntilMs > this.#parts.clock.nowMs() ? -Infinity : this.#emptyUntilMs
+    return Math.max(emptyUntilMs, this.#parts.uploadedUntilMs())
   }
 
   #after(startMs: number): Readonly<{ startMs: number; endMs: number }> {

@@ -18,8 +18,8 @@ import { HistogramOrder } from './histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
 import { giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
-import { readRefusals, unannounced } from './shard.ts'
-import { decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
+import { counted, readRefusals, unannounced } from './shard.ts'
+import { decodeWriteBatch, markClockCheck } from '../../protocols/bus/write-batch.ts'
 
 /** A log, or a wrapper that keeps records while the log is away. `kept`: the record is durable, and is appended to the log later. */
 export interface RecordLog {
@@ -59,6 +59,8 @@ const keptPauseMs = 250
 const sealBytesMax = limits.batchBytes * 4
 /** The number of samples after which the size of the record is looked at again. */
 const runMax = 4096
+/** Limits how often a shard rewinds while two nodes of a hive disagree about the time. */
+const forcedCheckEveryMs = 30_000
 
 export class LogAppender implements Appender {
   readonly #options: AppenderOptions
@@ -283,7 +285,11 @@ export class LogAppender implements Appender {
     const floats = outbox.builder.length
     const released = outbox.builder.releasesNow ? outbox.released.splice(0) : []
     if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
-    const bytes = outbox.builder.encode(this.#options.clock.nowMs(), Math.max(this.outOfOrderWindowMs, outbox.lateMs))
+    const nowMs = this.#options.clock.nowMs()
+    const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs))
+    // after a start, or after the clock was set back, the shard may have samples of the future
+    if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
+    outbox.checkClockBeforeMs = nowMs
     outbox.queue.push({ bytes, sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
     this.#outstandingBytes += bytes.length
     outbox.parts = []
@@ -436,6 +442,7 @@ export class LogAppender implements Appender {
     outbox.isSilent = false
     if (isPartial) outbox.partialUntil = Math.max(outbox.partialUntil, offset)
     if (refusals !== null && offset > outbox.announcedAt) this.#announceAgain(outbox, refusals)
+    if (refusals !== null) this.#suspectClock(outbox, refusals)
     // records are applied in order, so the earlier ones are applied too, and only the reports got lost
     for (const [earlier, one] of outbox.waiting) {
       if (earlier >= offset) break
@@ -460,6 +467,17 @@ export class LogAppender implements Appender {
     if (!isUnknown) return
     outbox.announcedAt = outbox.durable
     this.#options.announceAgain?.(outbox.shard)
+  }
+
+  /** Samples may be rejected as too old because another node's clock is ahead. The next record then asks for a clock check. */
+  #suspectClock(outbox: ShardOutbox, refusals: Uint32Array): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - outbox.forcedCheckMs < forcedCheckEveryMs) return
+    let isTooOld = false
+    readRefusals(refusals, (_, reason) => (isTooOld ||= reason === counted.outOfBounds || reason === counted.tooOld))
+    if (!isTooOld) return
+    outbox.forcedCheckMs = nowMs
+    outbox.checkClockBeforeMs = Infinity
   }
 
   #finish(waiter: RecordWaiter, refusals: Uint32Array | null): void {

@@ -90,7 +90,7 @@ export class BlockCut {
     const { directory, chunkRangeMs, present, written } = given
     const start = shard.windowStart
     const end = start + chunkRangeMs
-    const ulid = blockUlid(shard.id, start, end, 'head', 0)
+    const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
     for (;;) {
       const version = versionOf([shard])
       if (!present(ulid)) {
@@ -164,7 +164,7 @@ export class BlockCut {
     const columns = new SampleColumns()
     const bounds = (): Bounds => ({
       minTime: smallest(shards.map((shard) => Math.min(shard.minTime, late.oldestTime(shard.id)))),
-      maxTime: largest(shards.map((shard) => shard.maxTime)) + 1,
+      maxTime: largest(shards.map((shard) => Math.max(shard.maxTime, late.newestTime(shard.id)))) + 1,
     })
     const chunksOf = (series: number): ChunkData[] => {
       if (!late.has(series)) return this.#completed(head, series, headChunks(head, series, -Infinity, Infinity))

@@ -43,6 +43,10 @@ export interface ShardOutbox {
   announcedAt: number
   /** Offset of the last record that a partial copy has reported. */
   partialUntil: number
+  /** The next record asks for a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a check. */
+  checkClockBeforeMs: number
+  /** Monotonic time at which rejected samples last forced a clock check. */
+  forcedCheckMs: number
   /** The open series; null if they never have to be announced again. */
   readonly open: OpenSeries | null
 }
@@ -70,6 +74,8 @@ export function newOutbox(shard: number, keepsSeries: boolean): ShardOutbox {
     isSilent: false,
     announcedAt: -1,
     partialUntil: -1,
+    checkClockBeforeMs: Infinity,
+    forcedCheckMs: -Infinity,
     open: keepsSeries ? new OpenSeries() : null,
   }
 }

@@ -18,7 +18,7 @@ import { readInOrder } from '../../src/tsdb/head/read.ts'
 import type { ShardState } from '../../src/tsdb/head/snapshot.ts'
 import { selectSeries } from '../../src/tsdb/head/select.ts'
 import { AnnouncementReader } from '../../protocols/bus/announcements.ts'
-import { BatchColumns, decodeWriteBatch, wasKept } from '../../protocols/bus/write-batch.ts'
+import { BatchColumns, decodeWriteBatch, isClockCheck, wasKept } from '../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { HistogramOrder } from './histogram-order.ts'
@@ -109,7 +109,7 @@ type Bounds = Readonly<{
 }>
 /** How far samples may be ahead of their record without a clock that was set back: they may be of another machine's clock. */
 const clocksApartMsMax = 10_000
-/** Samples that are further ahead do not count as those of a clock that was set back. */
+/** Up to this distance, samples after a clock was set back are stored as late ones. A shard that is further ahead rewinds. */
 const setBackMsMax = 86_400_000
 type Applying = Readonly<{ publisher: Publisher; batch: WriteBatch; bounds: Bounds; counts: Float64Array; refusals: number[] }>
 
@@ -142,11 +142,13 @@ export class Shard {
   minTime = Infinity
   /** End of the newest window that has been cut into a block: older samples are out of bounds. */
   cutUntil = -Infinity
+  /** Offset of the record at which the shard last rewound; 0: never. Part of the names of blocks, because a window may be cut again afterwards. */
+  rewoundAt = 0
   readonly totals = new Float64Array(countsLength)
   histogramsAppended = 0
   /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
   deletions = 0
-  /** How often unused series were removed from the head. */
+  /** How often unused series were removed from the head, or chunks were moved. */
   collections = 0
   /** Called for every sample that is older than its series' newest one, with its distance from the newest sample of the head in ms. */
   onLate: ((behindMs: number) => void) | null = null
@@ -154,6 +156,8 @@ export class Shard {
   onDeletions: ((offset: number, deletions: readonly BatchDeletion[]) => void) | null = null
   /** Called for records that request that stale series are written to blocks. */
   onCutStaleSeries: ((offset: number) => void) | null = null
+  /** Called before the shard rewinds: cuts in progress must be cancelled. */
+  beforeRewind: (() => void) | null = null
   /** Stale series that are being written to blocks. They are then dropped from the head, except for those that are announced again in the meantime. */
   retiring: Set<number> | null = null
   /** Offset of the last record that was not skipped. */
@@ -196,6 +200,7 @@ export class Shard {
       this.#log.error({ shard: this.id, offset, bytes: bytes.length, err: messageOf(thrown) }, 'BUG: a record of the log is no write batch')
       return
     }
+    if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
     this.#oldestMs = Infinity
     if (this.lacksUntilMs === Infinity && !wasKept(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
@@ -233,6 +238,27 @@ export class Shard {
         : 'BUG: samples of a ref that was not announced were dropped'
       this.#log.error({ shard: this.id, offset, samples: unknown }, why)
     }
+  }
+
+  /**
+   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All samples of the head become late samples, which
+   * the next cut writes to blocks, and the shard accepts any time again. No sample is lost, even if it is the record's time that is wrong.
+   */
+  #checkClock(offset: number, nowMs: number): void {
+    const aheadMs = Math.max(this.maxTime, this.cutUntil) - nowMs
+    if (aheadMs < setBackMsMax) return
+    this.beforeRewind?.()
+    const members = this.members()
+    for (const series of members) this.head.rewind(series, nowMs)
+    this.#exemplars.forget(new Set(members))
+    this.minTime = Infinity
+    this.maxTime = this.cutUntil = -Infinity
+    this.rewoundAt = offset
+    this.collections++
+    this.#log.warn(
+      { shard: this.id, aheadHours: Math.round(aheadMs / 3_600_000) },
+      'the newest sample is far ahead of the clock, so a clock is or was wrong: new samples are stored beside the existing ones',
+    )
   }
 
   /**
@@ -281,6 +307,7 @@ export class Shard {
     this.minTime = state.minTime
     this.maxTime = state.maxTime
     this.cutUntil = state.cutUntil
+    this.rewoundAt = state.rewoundAt ?? 0
     this.totals.set(state.totals)
     for (const { id, lastSequence, refs } of state.publishers) this.publishers.set(id, { refs, lastSequence })
     for (const { series, exemplar } of state.exemplars) this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs)
@@ -301,6 +328,7 @@ export class Shard {
         log,
         arrivals,
         ...lacksUntilMs,
+        ...(this.rewoundAt > 0 && { rewoundAt: this.rewoundAt }),
         minTime,
         maxTime,
         cutUntil,

@@ -130,6 +130,7 @@ export class WorkerShards {
       if (!this.isReplaying) blocks.hide(given)
       deletions.apply(id, offset, given)
     }
+    shard.beforeRewind = () => cuts.abandon(id)
     shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))
     const machine = runtime.start({
       id: `shard ${id}`,

@@ -3,7 +3,7 @@
 //   ┌ header 64 B ┬ values ┬ times ┬ refs ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┬ start times ┐
 //
 //   header   0 u32 magic "PWB2"   4 u32 flags (1: times are plain f64[n], 2: refs are plain u32[n], 4: stale series are to be cut,
-//                  8: announcements are dated, 16: the record has waited on its writer's disk)   8 u32 samples n
+//                  8: announcements are dated, 16: the record has waited on its writer's disk, 32: clock check)   8 u32 samples n
 //           12 u32 value bytes   16 f64 appendedMs   24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 start time bytes
 //           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
 //   values, times, refs   packed, see batch-columns.ts
@@ -33,6 +33,7 @@ const refsArePlain = 2
 const cutsStaleSeries = 4
 const announcementsAreDated = 8
 const isKept = 16
+const checksClock = 32
 
 /** Memory for the columns of one batch after the other. */
 export class BatchColumns {
@@ -65,6 +66,20 @@ export function markKept(record: Uint8Array, windowMs: number): void {
 export function wasKept(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & isKept) !== 0
+}
+
+/** Asks the shard to compare its newest sample with the record's time, and to rewind if it is far ahead. Versions without rewinding ignore the flag. */
+export function markClockCheck(record: Uint8Array): void {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  view.setUint32(4, view.getUint32(4, true) | checksClock, true)
+}
+
+/** Whether a record asks for a clock check. A spooled record does not: its time says nothing about the present. */
+export function isClockCheck(record: Uint8Array): boolean {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  return (
+    record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & (checksClock | isKept)) === checksClock
+  )
 }
 
 /** Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing. */

@@ -79,6 +79,8 @@ export function waitingDirectory(directory: string): string {
 
 /** A list that is so much older than it should be may lack blocks which other nodes of a hive have uploaded, and no longer have. */
 export const outdatedMs = 60_000
+/** A block that begins further ahead of the clock than this was written by a wrong clock. */
+const futureMsMax = 86_400_000
 const newBlocksToSave = 20
 /** Wait before the bucket is listed again after a failure. */
 const retryMs = 15_000
@@ -257,9 +259,10 @@ export class History {
     }
   }
 
-  /** Time up to which this server itself has uploaded samples. Blocks of its replicas do not count. */
+  /** Time up to which this server itself has uploaded samples. Blocks of its replicas do not count, nor do blocks that a wrong clock has dated in the future. */
   #uploadedUntilMs(): number {
-    return this.#ownBlocks().reduce((end, { maxTime }) => Math.max(end, maxTime), -Infinity)
+    const latestMs = this.#parts.clock.nowMs() + futureMsMax
+    return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
   }
 
   #ownBlocks(): HistoryBlock[] {

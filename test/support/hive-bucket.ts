@@ -13,8 +13,6 @@ import { DirectoryBucket } from '../../src/history/directory-bucket.ts'
 
 const place = '/bucket'
 const argv = [`--objstore.config=type: FILESYSTEM\nconfig: { directory: ${place} }`, '--history.compact=on', '--storage.tsdb.path=/data']
-const parsed = parseServeFlags(argv, { program: 'promhive', version: 'simulated' })
-const settings = settingsOf(parsed)
 const unused = () => {
   throw new Error('a bucket in a directory needs no network')
 }
@@ -25,7 +23,8 @@ export class HiveBucket {
   /** Called before a file is written, with the name of the node. */
   onWrite = () => {}
 
-  constructor() {
+  constructor(flags = []) {
+    this.settings = settingsOf(parseServeFlags([...argv, ...flags], { program: 'promhive', version: 'simulated' }))
     this.disk.makeDirectory(place)
   }
 
@@ -40,7 +39,7 @@ export class HiveBucket {
     const ports = { clock, disk, http: { client: unused }, keys: {}, environment: {} }
     const inline = (port, setup) => startHistory(port, setup, ports)
     const history = await openHistory(
-      settings,
+      this.settings,
       labelsFromObject({ cluster: 'eu' }),
       storage,
       {

@@ -19,6 +19,7 @@ import { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import type { Settings } from '../prometheus/settings.ts'
+import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
 import { noticeMsMin } from '../storage/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
 import { historyMetrics } from './history-metrics.ts'
@@ -199,10 +200,12 @@ export async function openHistory(
   const uploadAfter = (delayMs: number): void => {
     if (!closed) timer = clock.after(delayMs, () => void run())
   }
+  const [uploadJump, retentionJump] = [new ClockJump(clock, trustAfterMs.uploads), new ClockJump(clock, trustAfterMs.retention)]
   const run = async (): Promise<void> => {
     isRunning = true
-    await upload()
-    await compact()
+    if (!uploadJump.check()) await upload()
+    // compaction also applies the bucket's retention
+    if (!retentionJump.check()) await compact()
     isRunning = false
     uploadAfter(shipping !== null && trouble !== '' ? againMs : uploadEveryMs)
   }

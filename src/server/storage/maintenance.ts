@@ -1,4 +1,5 @@
 // Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole windows, and writes stale series to blocks.
+import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { planShipping } from '../../history/shipping-plan.ts'
@@ -9,6 +10,7 @@ import type { LogAppender } from '../../../actors/storage-shard/appender.ts'
 import { operations } from '../../../actors/storage-shard/operations.ts'
 import type { MaintainAnswer } from '../../../actors/storage-shard/worker-protocol.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/workers.ts'
+import { ClockJump, trustAfterMs } from './clock-jump.ts'
 import { EndedHeads } from './ended-heads.ts'
 import type { HivePart } from './hive-part.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
@@ -30,6 +32,7 @@ export type MaintenanceParts = Readonly<{
   options: Pick<StorageOptions, 'dataDirectory' | 'chunkRangeMs' | 'wholeBlocksDirectory'>
   disk: Disk
   clock: Clock
+  logger: Logger
   workers: StorageWorkers
   appender: LogAppender
   logFiles: LogFiles
@@ -40,6 +43,8 @@ export class Maintenance {
   readonly #parts: MaintenanceParts
   readonly #leaving: LeavingBlocks
   readonly #ended: EndedHeads
+  readonly #jumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
+  #isRetentionPaused = false
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
   #sizeLimit = ''
   /** Null if blocks are not uploaded. */
@@ -51,6 +56,10 @@ export class Maintenance {
     this.#parts = parts
     this.#leaving = new LeavingBlocks(parts.clock)
     this.#ended = new EndedHeads(parts)
+    this.#jumps = {
+      retention: new ClockJump(parts.clock, trustAfterMs.retention),
+      uploads: new ClockJump(parts.clock, trustAfterMs.uploads),
+    }
   }
 
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
@@ -67,7 +76,10 @@ export class Maintenance {
     const answers = await workers.askAll(operations.maintain, null)
     const uploadedUntilMs = this.shipping?.uploadedUntilMs() ?? null
     const removed = await this.#retain(settings, answers, uploadedUntilMs)
-    if (this.shipping?.directory || options.wholeBlocksDirectory) await this.#copy(settings, answers, removed, uploadedUntilMs)
+    // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
+    const hasJumped = this.#jumps.uploads.check()
+    if (!hasJumped && (this.shipping?.directory || options.wholeBlocksDirectory))
+      await this.#copy(settings, answers, removed, uploadedUntilMs)
     await this.#cutStaleSeries(settings, answers)
   }
 
@@ -103,14 +115,19 @@ export class Maintenance {
     answers: readonly MaintainAnswer[],
     uploadedUntilMs: number | null,
   ): Promise<ReadonlySet<string>> {
-    const { disk, clock, workers, logFiles, hive, options } = this.#parts
+    const { disk, clock, logger, workers, logFiles, hive, options } = this.#parts
     const totalBytes = retentionPercentage > 0 ? disk.space(options.dataDirectory).totalBytes : 0
     const maxBytes = retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, totalBytes) : bytes
     const headBytes = logFiles.size().bytes + answers.reduce((sum, answer) => sum + answer.headBytes, 0)
     this.#sizeLimit = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
     const blocks = answers.flatMap((answer) => answer.blocks)
-    const wanted = planRetention(blocks, { retentionMs, nowMs: clock.nowMs(), maxBytes, headBytes, roomFromMs })
+    const nowMs = clock.nowMs()
+    const hasJumped = this.#jumps.retention.check()
+    if (hasJumped && !this.#isRetentionPaused)
+      logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')
+    this.#isRetentionPaused = hasJumped
+    const wanted = planRetention(blocks, { retentionMs: hasJumped ? 0 : retentionMs, nowMs, maxBytes, headBytes, roomFromMs })
     const { shipping } = this
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, blocks, uploadedUntilMs ?? -Infinity, shipping.noticeMs)
     hive?.horizon.tell(this.#sizeLimit, plan.roomFromMs)

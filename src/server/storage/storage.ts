@@ -133,7 +133,7 @@ export async function openStorage(options: StorageOptions, parts: StorageParts):
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     const openedMs = clock.monotonicMs() - startedMs
-    const maintenance = new Maintenance({ options, disk, clock, workers, appender: opened, logFiles, hive })
+    const maintenance = new Maintenance({ options, disk, clock, logger: parts.logger, workers, appender: opened, logFiles, hive })
     return {
       logFiles,
       logMetrics,

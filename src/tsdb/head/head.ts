@@ -408,6 +408,15 @@ export class Head {
     this.xor.times[series] = -Infinity
   }
 
+  /** Turns all samples of a series into late samples, so that a sample of any time is in order again. */
+  rewind(series: number, nowMs: number): void {
+    this.closeChunk(series)
+    this.outOfOrder.adopt(this.shards[series]!, series, this.newestChunk[series]!)
+    this.newestChunk[series] = 0
+    this.clearSamples(series)
+    this.starts.truncate(series, nowMs)
+  }
+
   #hasOpen(series: number): boolean {
     return this.xor.counts[series]! > 0 || this.#histograms.has(series)
   }

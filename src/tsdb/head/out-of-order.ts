@@ -81,6 +81,20 @@ export class OutOfOrder {
     return true
   }
 
+  /** Takes over a list of in-order chunks. They go behind the series' late chunks, because in-order samples count first. @param newest entry + 1; 0: none. */
+  adopt(shard: number, series: number, newest: number): void {
+    if (newest === 0) return
+    const late = this.#series.get(series)
+    if (late === undefined) this.#series.set(series, { shard, open: new SampleColumns(4), newest })
+    else if (late.newest === 0) late.newest = newest
+    else {
+      const { previous } = this.#chunks
+      let oldest = late.newest
+      while (previous[oldest - 1] !== 0) oldest = previous[oldest - 1]!
+      previous[oldest - 1] = newest
+    }
+  }
+
   /** True if the closed range may have late samples. */
   overlaps(series: number, startMs: number, endMs: number): boolean {
     const late = this.#series.get(series)
@@ -160,6 +174,17 @@ export class OutOfOrder {
         oldest = Math.min(oldest, this.#chunks.minTimes[link - 1]!)
     }
     return oldest
+  }
+
+  /** Time of the newest late sample of a shard; −Infinity if there is none. After a rewind, it may be newer than all in-order samples. */
+  newestTime(shard: number): number {
+    let time = -Infinity
+    for (const { shard: own, open, newest } of this.#series.values()) {
+      if (own !== shard) continue
+      if (open.length > 0) time = Math.max(time, open.times[open.length - 1]!)
+      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) time = Math.max(time, this.#chunks.maxTime(link - 1))
+    }
+    return time
   }
 
   /** Drops frozen chunks that have been written into blocks. */

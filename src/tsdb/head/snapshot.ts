@@ -48,6 +48,8 @@ export type ShardState = Readonly<{
   arrivals?: Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
   /** Samples before this time may be missing. Undefined: none are missing. */
   lacksUntilMs?: number
+  /** Offset of the shard's last rewind. Missing if there was none. Older versions ignore it. */
+  rewoundAt?: number
   minTime: number
   maxTime: number
   cutUntil: number
@@ -221,7 +223,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
     head.outOfOrder.restore(shard, { ...state, series: first + state.series }, newest)
   }
   head.minTime = Math.min(head.minTime, meta.minTime)
-  head.maxTime = Math.max(head.maxTime, meta.maxTime)
+  head.maxTime = Math.max(head.maxTime, meta.maxTime, late.length === 0 ? -Infinity : head.outOfOrder.newestTime(shard))
   const publishers = meta.publishers.map(({ id, lastSequence }, i) => {
     const refs = refsOf[i]!.slice()
     const { holders } = head
@@ -238,6 +240,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
     ...(meta.log !== undefined && { log: meta.log }),
     ...(meta.arrivals !== undefined && { arrivals: meta.arrivals }),
     ...(meta.lacksUntilMs !== undefined && { lacksUntilMs: meta.lacksUntilMs }),
+    ...(meta.rewoundAt !== undefined && { rewoundAt: meta.rewoundAt }),
     minTime: meta.minTime,
     maxTime: meta.maxTime,
     cutUntil: meta.cutUntil,

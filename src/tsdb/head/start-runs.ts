@@ -97,6 +97,18 @@ export class StartRuns {
     else if (gone > 0) earlier.splice(0, gone)
   }
 
+  /** Forgets the runs that begin after this time, so that new runs stay in ascending order. */
+  truncate(series: number, afterMs: number): void {
+    if (series >= this.#starts.length) return
+    const earlier = this.#earlier.get(series) ?? []
+    while (this.#since[series]! > afterMs && earlier.length > 0) {
+      this.#starts[series] = earlier.pop()!
+      this.#since[series] = earlier.pop()!
+    }
+    if (this.#since[series]! > afterMs) this.clear(series)
+    else if (earlier.length === 0) this.#earlier.delete(series)
+  }
+
   /** Forgets a removed series, whose number will be used again. */
   clear(series: number): void {
     if (series >= this.#starts.length) return

@@ -123,3 +123,10 @@ it('removes what was half uploaded two days ago', async () => {
   await ended(clock, history.list())
   expect([disk.exists(path), history.status().partialBlocks]).toEqual([false, 0])
 })
+
+it('a block that a wrong clock has dated in the future does not end the uploads', async () => {
+  const { put, clock, history } = await worldWith({ compacts: 'off' })
+  await put(8760, 8762)
+  await ended(clock, history.list())
+  expect(history.status().uploadedUntilMs).toBe(18 * hour)
+})

@@ -1,0 +1,36 @@
+// Notices when the wall clock jumps ahead. Work that cannot be undone, such as retention, waits until the clock is set back or has kept its new time for a while.
+import type { Clock } from '../../ports/clock.ts'
+
+const hourMs = 3_600_000
+/** Smaller jumps do little harm, and are usually corrections. */
+const jumpMsMin = hourMs
+/** How long the new time must last before samples are deleted by it, and before windows count as complete. */
+export const trustAfterMs = { retention: 24 * hourMs, uploads: hourMs } as const
+
+export class ClockJump {
+  readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  readonly #trustAfterMs: number
+  /** Wall time minus monotonic time, when the wall clock was last trusted. */
+  #offsetMs: number
+  /** Monotonic time at which the jump was noticed; null if there is none. */
+  #noticedMs: number | null = null
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'monotonicMs'>, afterMs: number) {
+    this.#clock = clock
+    this.#trustAfterMs = afterMs
+    this.#offsetMs = clock.nowMs() - clock.monotonicMs()
+  }
+
+  /** Checks the clock, and returns whether it has recently jumped ahead. Must be called regularly. */
+  check(): boolean {
+    const monotonicMs = this.#clock.monotonicMs()
+    const offsetMs = this.#clock.nowMs() - monotonicMs
+    if (offsetMs - this.#offsetMs >= jumpMsMin) {
+      this.#noticedMs ??= monotonicMs
+      if (monotonicMs - this.#noticedMs < this.#trustAfterMs) return true
+    }
+    this.#offsetMs = offsetMs
+    this.#noticedMs = null
+    return false
+  }
+}
