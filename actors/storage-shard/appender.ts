@@ -18,7 +18,8 @@ import { HistogramOrder } from './histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
 import { giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
-import { counted, readRefusals, unannounced } from './shard.ts'
+import { readRefusals, unannounced } from './refusals.ts'
+import { counted } from './shard.ts'
 import { decodeWriteBatch, markClockCheck } from '../../protocols/bus/write-batch.ts'
 
 /** A log, or a wrapper that keeps records while the log is away. `kept`: the record is durable, and is appended to the log later. */

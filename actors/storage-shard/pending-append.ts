@@ -2,7 +2,7 @@
 import type { AppendResult } from '../../src/model/appender.ts'
 import { outcome } from '../../src/tsdb/head/head.ts'
 import { refusalText } from './refusal-text.ts'
-import type { Refusal } from './shard.ts'
+import type { Refusal } from './refusals.ts'
 
 /** One call of `append`, until all its records are applied. */
 export class PendingAppend {

@@ -1,6 +1,6 @@
 import { formatFloatG } from '../../src/model/number-text.ts'
 import { outcome } from '../../src/tsdb/head/head.ts'
-import type { Refusal } from './shard.ts'
+import type { Refusal } from './refusals.ts'
 
 const refusalTexts: Readonly<Record<number, string>> = {
   [outcome.outOfOrder]: 'out of order sample',
