@@ -7,6 +7,7 @@ import { Cancel } from '../../src/base/cancel.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
+import { compareText } from '../../src/model/labels.ts'
 import { SampleColumns } from '../../src/model/samples.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
@@ -91,7 +92,7 @@ async function outcome(isOrdered: boolean, query) {
   try {
     const { data, warnings, infos } = await query()
     const parsed = JSON.parse(Buffer.concat(data).toString())
-    const numbers = numbersOf({ status: 'success', data: parsed }).set('annotations', [...warnings, ...infos].sort())
+    const numbers = numbersOf({ status: 'success', data: parsed }).set('annotations', [...warnings, ...infos].sort(compareText))
     return isOrdered
       ? numbers.set(
           'order',
