@@ -185,6 +185,36 @@ export class BlockCut {
     }
   }
 
+  /**
+   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it exists. Like blocks of late samples, they may
+   * overlap other blocks and the head. Returns their names.
+   */
+  *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
+    const { head } = shard
+    const members = yield* membersOf([shard])
+    const columns = new SampleColumns()
+    const read = (series: number, startMs: number, endMs: number): SampleColumns => {
+      columns.clear()
+      readSeries(head, series, startMs, endMs, columns)
+      return columns
+    }
+    const starts = new Set<number>()
+    for (const series of members) {
+      const { times, length } = read(series, -Infinity, Infinity)
+      for (let i = 0; i < length; i++) starts.add(Math.floor(times[i]! / chunkRangeMs) * chunkRangeMs)
+    }
+    const names: string[] = []
+    for (const start of starts) {
+      const end = start + chunkRangeMs
+      const ulid = blockUlid(shard.id, start, end, 'recovered', offset)
+      names.push(ulid)
+      if (this.#disk.exists(`${directory}/${ulid}`)) continue
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
+      yield* this.#write([shard], target, members, (series) => this.#encoded(head, series, read(series, start, end - 1)))
+    }
+    return names
+  }
+
   #inOrder(shard: Shard, series: number, start: number, end: number): ChunkData[] {
     const { head } = shard
     if (head.openFrom(series) < end) head.closeChunk(series)

@@ -17,6 +17,7 @@ export function shardDirectory(dataDirectory: string, shard: number): string {
 }
 
 const prefix = 'snapshot-'
+const damagedPrefix = 'damaged-'
 
 /** Newest first. */
 function snapshotNames(disk: Disk, directory: string): string[] {
@@ -30,6 +31,22 @@ function snapshotNames(disk: Disk, directory: string): string[] {
 /** Offset of the last record in the newest snapshot; 0 if there is none. */
 export function newestSnapshotOffset(disk: Disk, dataDirectory: string, shard: number): number {
   return Number(snapshotNames(disk, shardDirectory(dataDirectory, shard))[0]?.slice(prefix.length) ?? 0)
+}
+
+/** Snapshots that a start has renamed because it could not read them, newest first. */
+export function setAsideNames(disk: Disk, dataDirectory: string, shard: number): string[] {
+  return disk
+    .list(shardDirectory(dataDirectory, shard))
+    .filter((name) => name.startsWith(damagedPrefix + prefix))
+    .sort()
+    .reverse()
+}
+
+/** Gives one of `setAsideNames` its original name. */
+export function takeBackSnapshot(disk: Disk, dataDirectory: string, shard: number, name: string): void {
+  const directory = shardDirectory(dataDirectory, shard)
+  disk.rename(`${directory}/${name}`, `${directory}/${name.slice(damagedPrefix.length)}`)
+  disk.syncDirectory(directory)
 }
 
 /** Memory that files are read into, one after the other: each one overwrites the one before. */
@@ -100,23 +117,29 @@ export function loadSnapshot(
       const path = `${directory}/${name}`
       onDamaged()
       log.error({ shard, path, problem }, 'a head snapshot is damaged and set aside; the one before and the log are used')
-      disk.rename(path, `${directory}/damaged-${name}`)
+      disk.rename(path, `${directory}/${damagedPrefix}${name}`)
     },
   })
 }
 
 /**
  * Adds the series of the newest undamaged snapshot to the head and returns its state; null if there is none, because the log then contains everything.
- * `onDamaged` is called for each snapshot that is skipped; nothing in the directory is changed.
+ * `onDamaged` is called for each snapshot that is skipped; nothing in the directory is changed. `names` replaces the snapshots that are tried.
  */
 export function readSnapshot(
   disk: Disk,
   dataDirectory: string,
-  given: Readonly<{ shard: number; head: Head; buffer: FileBuffer; onDamaged: (name: string, problem: string) => void }>,
+  given: Readonly<{
+    shard: number
+    head: Head
+    buffer: FileBuffer
+    names?: readonly string[]
+    onDamaged: (name: string, problem: string) => void
+  }>,
 ): LoadedSnapshot | null {
   const { shard, head, buffer, onDamaged } = given
   const directory = shardDirectory(dataDirectory, shard)
-  for (const name of snapshotNames(disk, directory)) {
+  for (const name of given.names ?? snapshotNames(disk, directory)) {
     const path = `${directory}/${name}`
     let problem: string | null
     try {

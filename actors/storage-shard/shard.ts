@@ -170,7 +170,7 @@ export class Shard {
       const series = (publisher.refs[exemplar.ref] ?? 0) - 1
       if (series >= 0 && !this.#exemplars.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
     }
-    for (const deletion of batch.deletions) this.#delete(deletion)
+    for (const deletion of batch.deletions) this.deleteSamples(deletion)
     if (batch.deletions.length > 0) {
       this.deletions += batch.deletions.length
       this.onDeletions?.(offset, batch.deletions)
@@ -538,7 +538,7 @@ export class Shard {
   }
 
   /** Removes the samples in the range by rewriting the others, so that queries need not filter. */
-  #delete(deletion: BatchDeletion): void {
+  deleteSamples(deletion: BatchDeletion): void {
     const { head } = this
     head.views.beforeRemoval()
     const mine = new Uint8Array(this.id + 1)

@@ -1,31 +1,17 @@
 // A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a pager is called. Nodes take their data
 // directories along, and both versions work together meanwhile. LONG=1, in a checkout that has the release's commit.
-import { execFileSync } from 'node:child_process'
-import { symlinkSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'
 import { natsMissing } from '../support/nats-server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
-import { root } from '../support/server.ts'
+import { launcherOf } from '../support/releases.ts'
 
 const released = '494b5ae'
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
 
-/** The release's sources, which run as they are. @returns '' where this checkout does not have them. */
-function launcherOf(commit: string): string {
-  try {
-    execFileSync('sh', ['-c', 'git archive "$0" | tar -x -C "$1"', commit, path], { cwd: root, stdio: 'ignore' })
-  } catch {
-    return ''
-  }
-  symlinkSync(join(root, 'node_modules'), join(path, 'node_modules'))
-  return join(path, 'src/cli/promhive.js')
-}
-
-const launcher = process.env['LONG'] === '1' && natsMissing === '' ? launcherOf(released) : ''
+const launcher = process.env['LONG'] === '1' && natsMissing === '' ? launcherOf(released, path) : ''
 
 it.skipIf(launcher === '')('a hive is upgraded from the last release', { timeout: 600_000 }, async () => {
   const { broken, figures } = await runScenario(

@@ -25,7 +25,7 @@ import { LogReader } from '../../../cluster/embedded/log-read.ts'
 import { readProgress } from '../../../actors/storage-shard/block-deletions.ts'
 import { cutUntil, shardOf } from '../../../actors/storage-shard/block-owners.ts'
 import { countsLength, Shard } from '../../../actors/storage-shard/shard.ts'
-import { FileBuffer, readSnapshot, shardDirectory } from '../../../actors/storage-shard/shard-files.ts'
+import { FileBuffer, newestSnapshotOffset, readSnapshot, setAsideNames, shardDirectory } from '../../../actors/storage-shard/shard-files.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
 export type TellProblem = (message: string, isGone: boolean) => void
@@ -81,6 +81,8 @@ export class OwnHead {
       shard: id,
       head: this.#head,
       buffer,
+      // After a refused downgrade, the only snapshots are those that the older version has renamed
+      ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && { names: setAsideNames(this.#disk, this.#path, id) }),
       onDamaged: (name, problem) => {
         const path = `${shardDirectory(this.#path, id)}/${name}`
         this.#tell(`a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`, !this.#disk.exists(path))

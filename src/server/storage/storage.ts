@@ -15,6 +15,7 @@ import { openEmbeddedLog, type EmbeddedLog, type LogFiles } from '../../../clust
 import { LogAppender, type RecordLog } from '../../../actors/storage-shard/appender.ts'
 import { StorageWorkers, type ReadableLog, type ReplayProgress, type WorkersOptions } from '../../../actors/storage-shard/workers.ts'
 import { publisherEpochs } from '../../../actors/storage-shard/shard.ts'
+import { setAsideNames } from '../../../actors/storage-shard/shard-files.ts'
 import type { HivePart } from './hive-part.ts'
 import { KeptLog } from './kept-log.ts'
 import { openLayout, writeLayout, type Layout } from './layout.ts'
@@ -22,6 +23,7 @@ import { LogMetrics } from './log-metrics.ts'
 import { Maintenance, type Shipping } from './maintenance.ts'
 import { neededVersion, refuseNewerFormats } from './newer-formats.ts'
 import { operations, type SeriesHolders } from '../../../actors/storage-shard/operations.ts'
+import { recoverSnapshots } from './snapshot-recovery.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { storageWorker } from './storage-worker.ts'
 
@@ -113,6 +115,8 @@ export async function openStorage(options: StorageOptions, parts: StorageParts):
     // before workers start, because a worker that restarts later must not delete files that another one is writing
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
+    const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter((id) => setAsideNames(disk, dataDirectory, id).length > 0)
+    if (setAside.length > 0) await recoverSnapshots(options, setAside, { disk, clock, logger: parts.logger, log: await ownLog })
     let appender: LogAppender | null = null
     const workers = (started = newWorkers(options, parts, layout, {
       onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),

@@ -1,0 +1,96 @@
+// Recovers head snapshots after a downgrade. The first builds of 0.1.0 take a snapshot of a newer format for a damaged one and rename it to `damaged-snapshot-…`,
+// even if they then refuse to start. The log no longer has the samples in it, up to three hours. For each such file with a valid checksum:
+//
+//   no server has moved on from it      ─▶ it gets its name back, and the start continues as if nothing had happened
+//   a server has run on without it      ─▶ its samples become blocks beside what that server has stored, which stays as it is
+//   … and unknown series were deleted   ─▶ the blocks are put in ‹data›/promhive/recovered/, because serving them could undo a deletion
+//
+// The file is removed last, and the names of the blocks depend only on it, so a crash at any point is followed by the same steps.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { finishSteps } from '../../base/steps.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { BlockCut } from '../../../actors/storage-shard/block-cut.ts'
+import { readProgress } from '../../../actors/storage-shard/block-deletions.ts'
+import { BlockMetrics } from '../../../actors/storage-shard/block-metrics.ts'
+import { SetAsideSnapshot, type ShardLog } from '../../../actors/storage-shard/set-aside-snapshot.ts'
+import { newestSnapshotOffset, setAsideNames, shardDirectory, takeBackSnapshot } from '../../../actors/storage-shard/shard-files.ts'
+import type { StorageOptions } from './storage-options.ts'
+
+export type RecoveryDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  logger: Logger
+  /** Null in a hive, whose log is not available yet. */
+  log: ShardLog | null
+}>
+
+/** To be called before the storage workers start. A failure, such as a full disk, is logged and leaves the files for the next start. */
+export async function recoverSnapshots(options: StorageOptions, shards: readonly number[], given: RecoveryDependencies): Promise<void> {
+  for (const shard of shards) {
+    try {
+      await recoverShard(options, shard, given)
+    } catch (thrown) {
+      given.logger.error(
+        { shard, err: messageOf(thrown) },
+        'cannot recover a head snapshot that an older version has renamed: the next start tries again',
+      )
+    }
+  }
+}
+
+async function recoverShard(options: StorageOptions, id: number, dependencies: RecoveryDependencies): Promise<void> {
+  const { disk, logger, log } = dependencies
+  const { dataDirectory, samplesPerChunk, chunkRangeMs } = options
+  const directory = shardDirectory(dataDirectory, id)
+  let takenBack: SetAsideSnapshot | null = null
+  for (const name of setAsideNames(disk, dataDirectory, id)) {
+    const snapshot = SetAsideSnapshot.load(disk, directory, name, { samplesPerChunk, chunkRangeMs })
+    if (snapshot?.shard.id !== id) continue
+    const path = `${directory}/${name}`
+    // A shard that has skipped records notes this, so with equal notes this is simply the snapshot before the one that was taken back
+    if (takenBack?.shard.lacksUntilMs === snapshot.shard.lacksUntilMs) {
+      takeBackSnapshot(disk, dataDirectory, id, name)
+      continue
+    }
+    const continuing = log !== null && (await snapshot.isContinuedBy(log)) ? log : null
+    const isNewest = snapshot.offset > newestSnapshotOffset(disk, dataDirectory, id)
+    if (isNewest && snapshot.chunksLost === 0 && (log === null || continuing !== null)) {
+      takeBackSnapshot(disk, dataDirectory, id, name)
+      takenBack = snapshot
+      logger.info({ shard: id, path }, 'a head snapshot that an older version has renamed is valid, and is used again')
+      continue
+    }
+    // Nothing is missing if the log was complete, because the server has then replayed all of it. Agents have no blocks.
+    if (continuing?.first(id) !== 1 && options.forgetsChunks !== true) await writeBlocks(options, snapshot, continuing, dependencies)
+    disk.remove(path)
+    disk.syncDirectory(directory)
+  }
+}
+
+async function writeBlocks(
+  { dataDirectory, chunkRangeMs, blockSegmentBytesMax: segmentBytesMax }: StorageOptions,
+  snapshot: SetAsideSnapshot,
+  continuing: ShardLog | null,
+  { disk, clock, logger, log }: RecoveryDependencies,
+): Promise<void> {
+  const { shard, offset, chunksLost } = snapshot
+  let isProgressDamaged = false
+  // Deletions from this offset on are applied to all blocks when the log is replayed, so also to the new ones
+  const deletedUntil = readProgress(disk, dataDirectory, shard.id, () => (isProgressDamaged = true))
+  const hasCaughtUp = continuing !== null && (await snapshot.catchUp(continuing))
+  // Offsets of a log that was deleted and begun again cannot be compared with that of the snapshot
+  const isTrimmed = log === null || log.first(shard.id) > offset
+  const hasAllDeletions = hasCaughtUp || (!isProgressDamaged && deletedUntil <= (isTrimmed ? offset + 1 : 0))
+  const directory = hasAllDeletions ? dataDirectory : `${dataDirectory}/promhive/recovered`
+  makeDurableDirectory(disk, directory)
+  const cut = new BlockCut({ disk, clock, metrics: new BlockMetrics(), segmentBytesMax })
+  const blocks = finishSteps(cut.recovered(shard, offset, directory, chunkRangeMs))
+  logger.warn(
+    { shard: shard.id, directory, blocks, chunksLost },
+    hasAllDeletions
+      ? 'samples of a head snapshot that an older version has renamed are recovered as blocks'
+      : 'samples of a head snapshot that an older version has renamed may include series that were deleted since: to serve them, move these blocks to the data directory',
+  )
+}

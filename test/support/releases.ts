@@ -1,0 +1,26 @@
+// The programs of earlier releases, for tests of upgrades and downgrades.
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from './server.ts'
+
+/** Commits of the releases, oldest first. */
+export const releases = ['cd85ae3', '494b5ae', '80019cb']
+
+/**
+ * The launcher of a release: of a built checkout in $RELEASES/‹commit›, or else of its sources, which are unpacked below `directory` and run as they are.
+ * @returns '' if this checkout does not have the commit.
+ */
+export function launcherOf(commit: string, directory: string): string {
+  const built = join(process.env['RELEASES'] ?? directory, commit, 'src/cli/promhive.js')
+  if (existsSync(built)) return built
+  const path = join(directory, commit)
+  mkdirSync(path, { recursive: true })
+  try {
+    execFileSync('sh', ['-c', 'git archive "$0" | tar -x -C "$1"', commit, path], { cwd: root, stdio: 'ignore' })
+  } catch {
+    return ''
+  }
+  symlinkSync(join(root, 'node_modules'), join(path, 'node_modules'))
+  return join(path, 'src/cli/promhive.js')
+}
