@@ -12,7 +12,7 @@ const layoutShape = object({
   shards: count,
   generation: integer,
   clean: flag,
-  /** The oldest release that can read the directory; missing if 0.1.0 wrote the file. */
+  /** The oldest release that can read the directory; missing if an early build of 0.1.0 wrote the file. */
   needs: withDefault(text, ''),
   /** The CRC32C of the other fields. */
   check: withDefault<number | undefined>(integer, undefined),

@@ -12,7 +12,7 @@ import { baseMagic } from '../../../actors/remote-write/places-file.ts'
 /** Version of layout.json, and thereby of the whole data directory. */
 export const layoutVersion = 1
 /** The first release that can read the files of this one. It is written to layout.json, so that older versions can name it. */
-export const neededVersion = '0.1.0'
+export const neededVersion = '0.2.0'
 export const takeoverVersion = 2
 export const placesVersion = 1
 
