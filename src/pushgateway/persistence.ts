@@ -7,7 +7,7 @@ import { Serial } from '../base/serial.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+import { makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
 import { readPushedFamily, valuesOf, writePushedFamily, type PushedFamily } from '../../protocols/exposition/families.ts'
 import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-read.ts'
 import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'
@@ -23,6 +23,10 @@ export class Persistence {
   readonly #store: PushStore
   #journal: DiskFile | null = null
   #journalBytes = 0
+  /** Whether file and journal lack something that the store has, so that the next write must replace the file. */
+  #needsRewrite = false
+  /** The content of a damaged file, until it has been copied to another name. */
+  #damaged: Uint8Array | null = null
   #queue: Uint8Array[] = []
   #writing: Promise<void> | null = null
   /** Writes are carried out one after the other. */
@@ -33,34 +37,46 @@ export class Persistence {
     this.#store = store
   }
 
-  /** Loads the stored groups. Throws STORAGE_CORRUPT if the file has another format, because it would be overwritten. */
+  /** Loads the stored groups. Throws only if the files cannot be read: a damaged file is set aside, and a failed write is retried with the next change. */
   async open(): Promise<void> {
-    const { disk, path } = this.#parts
-    const kept = disk.exists(path) ? disk.read(path) : new Uint8Array(0)
-    if (kept.length > 0) {
-      try {
-        for (const group of readGroups(kept)) this.#store.restore(group)
-      } catch (thrown) {
-        throw new PromhiveError('STORAGE_CORRUPT', `cannot read the persistence file ${path}: ${messageOf(thrown)}`, { path }, thrown)
-      }
+    const { disk, path, logger } = this.#parts
+    const contentOf = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))
+    const [stored, changes] = [contentOf(path), contentOf(`${path}.journal`)]
+    try {
+      if (stored.length > 0) for (const group of readGroups(stored)) this.#store.restore(group)
+    } catch (thrown) {
+      this.#damaged = stored
+      logger.error({ file: path, err: messageOf(thrown) }, 'The persistence file is damaged: starting without its metrics')
     }
-    const directory = directoryOf(path)
-    makeDurableDirectory(disk, directory)
-    const journal = `${path}.journal`
-    const changes = disk.exists(journal) ? disk.read(journal) : new Uint8Array(0)
-    this.#journal = disk.open(journal, 'append')
-    if (changes.length >= headBytes && uint32(changes, 0) === crc32c(kept)) {
-      this.#journalBytes = this.#replay(changes)
-      this.#journal.truncate(this.#journalBytes)
-      await this.#journal.sync()
-    } else await this.#begin(kept)
-    disk.syncDirectory(directory)
+    // The checksum of a damaged file cannot match, but the journal has whole groups, which are valid without the file
+    const isCurrent = changes.length >= headBytes && (this.#damaged !== null || uint32(changes, 0) === crc32c(stored))
+    if (isCurrent) this.#journalBytes = this.#replay(changes)
+    try {
+      if (this.#damaged !== null) return await this.#rewrite()
+      makeDurableDirectory(disk, directoryOf(path))
+      if (isCurrent) {
+        this.#openJournal().truncate(this.#journalBytes)
+        await this.#openJournal().sync()
+      } else await this.#begin(stored)
+    } catch (thrown) {
+      this.#needsRewrite = true
+      logger.error({ file: path, err: messageOf(thrown) }, 'The persistence file cannot be written: pushes fail until it can')
+    }
+  }
+
+  #openJournal(): DiskFile {
+    if (this.#journal !== null) return this.#journal
+    const { disk, path } = this.#parts
+    this.#journal = disk.open(`${path}.journal`, 'append')
+    disk.syncDirectory(directoryOf(path))
+    return this.#journal
   }
 
   /** Starts an empty journal for the present content of the file. A journal that belongs to another content is obsolete. */
-  async #begin(kept: Uint8Array): Promise<void> {
-    this.#journal!.truncate(0)
-    await this.#journal!.writeSynced([uint32Bytes(crc32c(kept))], 0)
+  async #begin(stored: Uint8Array): Promise<void> {
+    const journal = this.#openJournal()
+    journal.truncate(0)
+    await journal.writeSynced([uint32Bytes(crc32c(stored))], 0)
     this.#journalBytes = headBytes
   }
 
@@ -94,7 +110,13 @@ export class Persistence {
     const parts = this.#queue
     this.#queue = []
     this.#writing = null
-    await this.#journal!.writeSynced(parts, this.#journalBytes)
+    if (this.#needsRewrite) return this.#rewrite()
+    try {
+      await this.#openJournal().writeSynced(parts, this.#journalBytes)
+    } catch (thrown) {
+      this.#needsRewrite = true
+      throw thrown
+    }
     this.#journalBytes += parts.reduce((sum, part) => sum + part.length, 0)
   }
 
@@ -102,22 +124,53 @@ export class Persistence {
   save(): Promise<void> {
     return this.#changes.run(async () => {
       const { disk, path } = this.#parts
-      if (this.#journalBytes === headBytes && disk.exists(path)) return
-      const draft = `${path}.in_progress`
-      const bytes = writeGroups(this.#store.groups, false)
-      disk.write(draft, bytes)
-      const file = disk.open(draft, 'append')
-      await file.sync()
-      file.close()
-      disk.rename(draft, path)
-      await disk.syncNames(directoryOf(path))
-      await this.#begin(bytes)
+      if (this.#needsRewrite || this.#journalBytes > headBytes || !disk.exists(path)) await this.#rewrite()
     })
   }
 
+  async #rewrite(): Promise<void> {
+    const { disk, path } = this.#parts
+    makeDurableDirectory(disk, directoryOf(path))
+    this.#setAsideDamaged()
+    const draft = `${path}.in_progress`
+    const bytes = writeGroups(this.#store.groups, false)
+    const file = disk.open(draft, 'create')
+    try {
+      await file.writeSynced([bytes], 0)
+      await file.sync()
+    } catch (thrown) {
+      // on a full disk, the incomplete file would take the last free bytes
+      disk.remove(draft)
+      throw thrown
+    } finally {
+      file.close()
+    }
+    disk.rename(draft, path)
+    // the journal belongs to the previous file until it has been restarted
+    this.#needsRewrite = true
+    await disk.syncNames(directoryOf(path))
+    await this.#begin(bytes)
+    this.#needsRewrite = false
+  }
+
+  /** Copies instead of renaming: after a crash, a missing file would make the journal look obsolete. Earlier copies are kept. */
+  #setAsideDamaged(): void {
+    if (this.#damaged === null) return
+    const { disk, path, logger } = this.#parts
+    const first = `${directoryOf(path)}/damaged-${path.slice(path.lastIndexOf('/') + 1)}`
+    let copy = first
+    for (let number = 2; disk.exists(copy); number++) copy = `${first}.${number}`
+    replaceFile(disk, copy, this.#damaged)
+    this.#damaged = null
+    logger.warn({ file: path, copy }, 'The damaged persistence file was set aside')
+  }
+
   async close(): Promise<void> {
-    await this.save()
-    this.#journal?.close()
+    try {
+      await this.save()
+    } finally {
+      this.#journal?.close()
+    }
   }
 }
 
@@ -206,7 +259,8 @@ function readGroups(bytes: Uint8Array): Group[] {
     for (const [name, timed] of (metrics ?? new Map<GobValue, GobValue>()) as Map<string, GobStruct>) {
       const family = readPushedFamily(timed['GobbableMetricFamily'] as Uint8Array)
       const first = family.metrics[0]
-      if (name in times) times[name as keyof typeof times] = first === undefined ? 0 : Math.round(valuesOf(first).values.gauge * 1e6) / 1e3
+      if (Object.hasOwn(times, name))
+        times[name as keyof typeof times] = first === undefined ? 0 : Math.round(valuesOf(first).values.gauge * 1e6) / 1e3
       else families.set(name, { family, timeMs: readTime(timed['Timestamp'] as Uint8Array) })
     }
     const sorted = new Map([...(labels as Map<string, string>)].sort(([a], [b]) => (a < b ? -1 : 1)))

@@ -46,7 +46,7 @@ export class PushgatewayServer {
     return this.#api?.addresses ?? []
   }
 
-  /** Throws STORAGE_CORRUPT for an invalid persistence file, CONFIG_INVALID for flags, UNAVAILABLE if it cannot listen at an address. */
+  /** Throws if the persistence file cannot be read, CONFIG_INVALID for flags, UNAVAILABLE if it cannot listen at an address. */
   async start(): Promise<void> {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
