@@ -24,18 +24,16 @@ export class NotificationStore implements NotificationLog, GossipedState {
   readonly #maintenance: Maintenance
   #closed = false
 
-  /** Reads the file. Throws where the disk fails. */
+  /** Reads the file. If the disk fails, the state is kept in memory until it works again. */
   constructor(options: StateOptions) {
     this.#options = options
-    const { metrics, file, logger } = options
+    const { clock, metrics, file, logger } = options
     this.#metrics = stateMetrics(metrics, 'alertmanager_nflog', 'notification log')
     this.#file =
       file === null
         ? null
         : new StateFile(
-            file.disk,
-            file.path,
-            logger,
+            { ...file, clock, logger },
             ({ whole, message }) => void this.#keep(message, whole),
             () => Array.from(this.#entries.values(), ({ bytes }) => bytes),
           )
@@ -60,7 +58,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   async record(notification: Notification, keepMs: number, sentAtMs?: number): Promise<void> {
-    const { clock, logger } = this.#options
+    const { clock } = this.#options
     const nowMs = clock.nowMs()
     const key = notificationKey(notification.groupKey, notification.receiver)
     // always newer than the last entry, even if the clock has not advanced or a peer's clock is ahead
@@ -71,12 +69,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     const bytes = encodeNotification({ ...notification, sentAtNs, expiresAtNs: msToNs(expiresAtMs) })
     this.#entries.set(key, { bytes, sentAtNs, expiresAtMs })
     this.broadcast(bytes)
-    try {
-      await this.#file?.append(bytes)
-    } catch (thrown) {
-      this.#metrics.maintenanceErrors.inc()
-      logger.error({ group: notification.groupKey, err: messageOf(thrown) }, 'Cannot keep a notification on disk; after a restart it may be sent again') // prettier-ignore
-    }
+    if ((await this.#file?.append(bytes)) === false) this.#metrics.maintenanceErrors.inc()
   }
 
   encode(): Uint8Array {
@@ -93,9 +86,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
       try {
         const bytes = this.#keep(message, whole)
         if (bytes === null) return
-        this.#file?.append(bytes).catch((thrown: unknown) => {
-          logger.error({ err: messageOf(thrown) }, 'Cannot keep a notification of a peer on disk; it stays in memory')
-        })
+        void this.#file?.append(bytes)
         if (!passOn) return
         this.broadcast(bytes)
         this.#metrics.passedOn.inc()

@@ -32,7 +32,7 @@ export interface Silences {
   matching(labels: Labels): readonly Silence[]
   /**
    * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the change does not affect the past. Otherwise the old
-   * silence ends and a new one begins. Resolves to the id when the change is durable.
+   * silence ends and a new one begins. Resolves to the id when the change is durable, or, if the disk fails, when it has taken effect in memory.
    * @throws PromhiveError NOT_FOUND where the id is not known, BAD_REQUEST with Alertmanager's text where the draft or a limit forbids it
    */
   set(draft: SilenceDraft): Promise<string>

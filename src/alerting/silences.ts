@@ -3,6 +3,7 @@
 //   set, expire ─▶ a new version ─▶ appended to the file, synced ─┬▶ visible to readers ─▶ sent to the peers
 //   from a peer ─▶ newer than ours? ──────────────────────────────┘        (file meanwhile) └▶ passed on
 //
+// If the file cannot be written, a change takes effect all the same.
 // An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that returns after months could otherwise bring an older,
 // active version back. Such a peer is sent the end of the silence again.
 import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
@@ -55,10 +56,10 @@ export class SilenceStore implements Silences, GossipedState {
   /** Ids of new silences that are being written to the disk. */
   readonly #coming = new Set<string>()
 
-  /** Reads the file. Throws where the disk fails. */
+  /** Reads the file. If the disk fails, the state is kept in memory until it works again. */
   constructor(options: SilenceOptions) {
     this.#options = options
-    const { metrics, file, logger } = options
+    const { clock, metrics, file, logger } = options
     this.#metrics = stateMetrics(metrics, 'alertmanager_silences', 'silences')
     this.#compileErrors = metrics.counter('alertmanager_silences_matcher_compile_errors_total', 'How many silence matcher compilations failed.', ['stage']) // prettier-ignore
     this.#scanned = metrics.counter('alertmanager_silences_query_silences_scanned_total', 'How many silences were scanned during query evaluation.') // prettier-ignore
@@ -80,9 +81,7 @@ export class SilenceStore implements Silences, GossipedState {
       file === null
         ? null
         : new StateFile(
-            file.disk,
-            file.path,
-            logger,
+            { ...file, clock, logger },
             ({ whole, message }) => void this.#keep(decodeSilence(message), whole, 'load_snapshot'),
             () => Array.from(this.#versions.values(), ({ bytes }) => bytes),
           )
@@ -250,9 +249,7 @@ export class SilenceStore implements Silences, GossipedState {
 
   /** Writes a silence from a peer without waiting for the disk, because the peer would send a lost one again. */
   #write(bytes: Uint8Array): void {
-    this.#file?.append(bytes).catch((thrown: unknown) => {
-      this.#options.logger.error({ err: messageOf(thrown) }, 'Cannot store a silence from a peer; it remains in memory')
-    })
+    void this.#file?.append(bytes)
   }
 
   /** Stores a version if it is newer than the known one. @returns the stored bytes, or null */

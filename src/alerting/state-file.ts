@@ -1,84 +1,122 @@
 // A state file in Alertmanager's own format: a sequence of messages, of which the last one for each entry counts. Alertmanager rewrites the whole file every 15 minutes, and a
 // crash loses all later changes. Here every change is appended and synced, and the file is rewritten from time to time.
 //
-//   append ─▶ waits ─▶ one write and one sync for all that wait ─▶ `durable` of each, in order ─▶ …
+//   append ─▶ waits ─▶ one write and one sync for all that wait ─▶ `apply` of each, in order ─▶ …
 //   compact ──────────▶ everything there is into a new file, synced, in the place of the old one
+//
+// Alerting does not depend on the disk. After a failed write, changes are applied in memory only, and a rewrite is retried until one succeeds.
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { messageOf } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
+import type { Timer } from '../ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
 const growthMax = 4
 const smallBytes = 4 << 20
+const retryMs = 5_000
 
-type Waiting = { bytes: Uint8Array; durable: () => void; fail: (thrown: unknown) => void }
+type Waiting = Readonly<{ bytes: Uint8Array; done: (isDurable: boolean) => void }>
+type Dependencies = Pick<StateOptions, 'clock' | 'logger'> & NonNullable<StateOptions['file']>
 
 export class StateFile {
+  readonly #dependencies: Dependencies
   readonly #disk: Disk
   readonly #path: string
+  readonly #read: (message: Delimited) => void
   readonly #all: () => readonly Uint8Array[]
-  #file: DiskFile
-  #end: number
-  #compactedBytes: number
+  /** Null until the file has been both read and opened for writing. A file that was never read must not be replaced. */
+  #file: DiskFile | null = null
+  #end = 0
+  #compactedBytes = 0
   #waiting: Waiting[] = []
   #compactions: { done: (bytes: number) => void; fail: (thrown: unknown) => void }[] = []
   #running: Promise<void> | null = null
-  /** Whether a failed write may have left bytes after the end. */
-  #torn = false
+  /** Whether the file may lack changes, so that only a rewrite makes it complete again. */
+  #isFailing = false
+  #retry: Timer | null = null
+  #isClosed = false
 
   /**
-   * Reads the file, or creates it. Removes an unfinished message that a crash has left at the end, because Prometheus' Alertmanager would not start with it.
-   * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file
+   * Reads the file, or creates it. Does not throw if the disk fails.
+   * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file. May be called again with the same message
    * @param all returns all entries as messages with their lengths, for `compact`
    */
-  constructor(disk: Disk, path: string, logger: Logger, read: (message: Delimited) => void, all: () => readonly Uint8Array[]) {
-    this.#disk = disk
-    this.#path = path
+  constructor(dependencies: Dependencies, read: (message: Delimited) => void, all: () => readonly Uint8Array[]) {
+    this.#dependencies = dependencies
+    this.#disk = dependencies.disk
+    this.#path = dependencies.path
+    this.#read = read
     this.#all = all
+    try {
+      this.#open()
+    } catch (thrown) {
+      this.#loadReadOnly()
+      this.#fail(thrown)
+    }
+  }
+
+  /** Also removes an unfinished message that a crash has left at the end, because Prometheus' Alertmanager would not start with it. */
+  #open(): DiskFile {
+    const [disk, path] = [this.#disk, this.#path]
     makeDurableDirectory(disk, directoryOf(path))
     const known = disk.exists(path)
-    const bytes = known ? disk.read(path) : new Uint8Array(0)
-    let good = 0
-    let problem = 'its last message is not whole'
-    let damaged = false
-    const whole = splitDelimited(bytes, (message) => {
-      if (damaged) return
+    const file = disk.open(path, 'append')
+    try {
+      if (!known) disk.syncDirectory(directoryOf(path))
+      const { validBytes, rest, problem } = this.#load()
+      if (rest.length > 0) {
+        if (problem !== null) disk.write(`${path}.damaged`, rest)
+        file.truncate(validBytes)
+        this.#dependencies.logger.warn(
+          { file: path, offset: validBytes, bytes: rest.length, err: problem ?? 'its last message is not whole' },
+          problem === null
+            ? 'Cut off a change that was not written to its end'
+            : 'State file is damaged: the rest is moved to a separate file',
+        )
+      }
+      this.#end = this.#compactedBytes = validBytes
+    } catch (thrown) {
+      file.close()
+      throw thrown
+    }
+    return (this.#file = file)
+  }
+
+  #loadReadOnly(): void {
+    let problem: string | null
+    try {
+      problem = this.#disk.exists(this.#path) ? this.#load().problem : null
+    } catch (thrown) {
+      problem = messageOf(thrown)
+    }
+    if (problem !== null) this.#dependencies.logger.error({ file: this.#path, err: problem }, 'State file cannot be read completely')
+  }
+
+  /** Reads messages up to the first invalid one. `problem` is null if `rest` is empty or only an unfinished message, which is all that a crash can leave. */
+  #load(): Readonly<{ validBytes: number; rest: Uint8Array; problem: string | null }> {
+    const bytes = this.#disk.read(this.#path)
+    let validBytes = 0
+    let problem: string | null = null
+    splitDelimited(bytes, (message) => {
+      if (problem !== null) return
       try {
-        read(message)
-        good += message.whole.length
+        this.#read(message)
+        validBytes += message.whole.length
       } catch (thrown) {
-        damaged = true
         problem = messageOf(thrown)
       }
     })
-    if (good < bytes.length) {
-      const fields = { file: path, offset: good, bytes: bytes.length - good, err: problem }
-      // a crash leaves at most one unfinished write; complete messages after an invalid one mean other damage
-      if (damaged && whole > good) disk.write(`${path}.damaged`, bytes.subarray(good))
-      logger.warn(
-        fields,
-        damaged ? 'State file is damaged: the rest is moved to a separate file' : 'Cut off a change that was not written to its end',
-      )
-    }
-    this.#file = disk.open(path, 'append')
-    if (!known) disk.syncDirectory(directoryOf(path))
-    if (good < bytes.length) this.#file.truncate(good)
-    this.#end = good
-    this.#compactedBytes = good
-  }
-
-  get sizeBytes(): number {
-    return this.#end
+    return { validBytes, rest: bytes.subarray(validBytes), problem }
   }
 
   /**
-   * Appends a message. `durable` is called as soon as the message is synced and before any other change of the file, so that the next compaction includes the new entry.
-   * Rejects if the disk fails; the file then lacks the message.
+   * Appends a message, and resolves to whether it is durable. Never rejects.
+   * @param apply called when the message is synced or the write has failed, and before any other change of the file, so that the next compaction includes the new entry
    */
-  append(bytes: Uint8Array, durable: () => void = () => {}): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ bytes, durable: () => (durable(), resolve()), fail: reject })
+  append(bytes: Uint8Array, apply: () => void = () => {}): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#waiting.push({ bytes, done: (isDurable) => (apply(), resolve(isDurable)) })
       this.#run()
     })
   }
@@ -93,8 +131,10 @@ export class StateFile {
 
   /** Waits for running writes. */
   async close(): Promise<void> {
+    this.#isClosed = true
+    this.#retry?.cancel()
     await this.#running
-    this.#file.close()
+    this.#file?.close()
   }
 
   #run(): void {
@@ -107,12 +147,12 @@ export class StateFile {
     while (this.#waiting.length > 0 || this.#compactions.length > 0) {
       if (this.#waiting.length > 0) await this.#write(this.#waiting.splice(0))
       else {
-        const asked = this.#compactions.splice(0)
+        const requests = this.#compactions.splice(0)
         try {
           const size = await this.#replace()
-          for (const { done } of asked) done(size)
+          for (const { done } of requests) done(size)
         } catch (thrown) {
-          for (const { fail } of asked) fail(thrown)
+          for (const { fail } of requests) fail(thrown)
         }
       }
     }
@@ -120,43 +160,79 @@ export class StateFile {
   }
 
   async #write(batch: readonly Waiting[]): Promise<void> {
-    const parts = batch.map(({ bytes }) => bytes)
-    try {
-      if (this.#torn) this.#file.truncate(this.#end)
-      this.#torn = true
-      await this.#file.writeSynced(parts, this.#end)
-      this.#torn = false
-    } catch (thrown) {
-      for (const { fail } of batch) fail(thrown)
-      return
+    if (!this.#isFailing) {
+      const parts = batch.map(({ bytes }) => bytes)
+      try {
+        await this.#file!.writeSynced(parts, this.#end)
+        this.#end += sizeOf(parts)
+      } catch (thrown) {
+        this.#fail(thrown)
+      }
     }
-    this.#end += parts.reduce((sum, part) => sum + part.length, 0)
-    for (const { durable } of batch) durable()
-    if (this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax) this.compact().catch(() => {})
+    for (const { done } of batch) done(!this.#isFailing)
+    if (!this.#isFailing && this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax) this.compact().catch(() => {})
   }
 
   async #replace(): Promise<number> {
+    const [disk, path] = [this.#disk, this.#path]
+    const before = this.#file ?? this.#open()
     const parts = this.#all()
-    const path = `${this.#path}.new`
-    const file = this.#disk.open(path, 'create')
+    const draft = `${path}.new`
+    makeDurableDirectory(disk, directoryOf(path))
+    const file = disk.open(draft, 'create')
     try {
       await file.writeSynced(parts, 0)
       await file.sync()
-      this.#disk.rename(path, this.#path)
+      disk.rename(draft, path)
     } catch (thrown) {
       file.close()
+      // on a full disk, the incomplete file would take the last free bytes
+      disk.remove(draft)
       throw thrown
     }
-    this.#file.close()
     this.#file = file
-    this.#end = parts.reduce((sum, part) => sum + part.length, 0)
-    this.#compactedBytes = this.#end
-    this.#torn = false
-    // a crash may bring the old file back until the new name is synced, so nothing is acknowledged before
-    this.#disk.syncDirectory(directoryOf(this.#path))
+    this.#end = this.#compactedBytes = sizeOf(parts)
+    try {
+      // a crash may bring the old file back until the new name is synced, so nothing is durable before
+      disk.syncDirectory(directoryOf(path))
+      this.#recover()
+    } catch (thrown) {
+      this.#fail(thrown)
+      throw thrown
+    } finally {
+      before.close()
+    }
     return this.#end
   }
+
+  #fail(thrown: unknown): void {
+    if (this.#isFailing) return
+    this.#isFailing = true
+    const { logger, onProblem } = this.#dependencies
+    logger.error(
+      { file: this.#path, err: messageOf(thrown) },
+      'State file cannot be written: changes are kept in memory only, and a restart loses them. Retrying',
+    )
+    onProblem?.(messageOf(thrown))
+    this.#retryLater()
+  }
+
+  #retryLater(): void {
+    if (this.#isClosed || !this.#isFailing) return
+    this.#retry?.cancel()
+    this.#retry = this.#dependencies.clock.after(retryMs, () => void this.compact().catch(() => this.#retryLater()))
+  }
+
+  #recover(): void {
+    if (!this.#isFailing) return
+    this.#isFailing = false
+    this.#retry?.cancel()
+    this.#dependencies.logger.info({ file: this.#path }, 'State file can be written again: all changes are saved')
+    this.#dependencies.onProblem?.(null)
+  }
 }
+
+const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, part) => sum + part.length, 0)
 
 function directoryOf(path: string): string {
   const at = path.lastIndexOf('/')

@@ -9,7 +9,12 @@ export type StateOptions = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   /** The state's file, such as `data/silences`; null: the state is only in memory. */
-  file: Readonly<{ disk: Disk; path: string }> | null
+  file: Readonly<{
+    disk: Disk
+    path: string
+    /** Called with the error when the file can no longer be written, and with null when it has all changes again. */
+    onProblem?: (problem: string | null) => void
+  }> | null
   /** How long entries are kept after their end: `--data.retention`. */
   retentionMs: number
   /** How often the file is rewritten: `--data.maintenance-interval`. */

@@ -87,7 +87,7 @@ function App() {
           </Button>
         </span>
       </header>
-      {serves === 'prometheus' && <Notices />}
+      <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
       <WrongClock />
       <main id="content" tabIndex={-1}>
         {problem !== '' ? (

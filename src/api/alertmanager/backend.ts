@@ -20,6 +20,8 @@ export interface AlertmanagerBackend {
   readonly silences: Silences
   readonly peer: Peer
   readonly decisions: Decisions
+  /** Current problems that the web application shows above every page. */
+  readonly notices: ReadonlySet<string>
   /** All unresolved alerts, in no particular order. */
   alerts(): Iterable<Alert>
   /** Sorted as in answers. */

@@ -1,4 +1,4 @@
-// /api/v2/status, /api/v2/receivers, the remaining answer of API v1, and the endpoints for managing the process.
+// /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining answer of API v1, and the endpoints for managing the process.
 // Source: alertmanager api/v2/api.go, api/v1_deprecation_router.go, httpserver/httpserver.go.
 import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
@@ -31,6 +31,12 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
   }
   return [
     { methods: ['GET'], path: '/api/v2/status', handler: () => json(status()) },
+    // entries have the shape of those of Prometheus' /api/v1/notifications, so that the web application shows both alike
+    {
+      methods: ['GET'],
+      path: '/api/promhive/notices',
+      handler: () => json(Array.from(backend.notices, (text) => ({ text, active: true }))),
+    },
     {
       methods: ['GET'],
       path: '/api/v2/receivers',

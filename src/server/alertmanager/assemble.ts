@@ -19,13 +19,14 @@ import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Sockets } from '../../ports/sockets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { Alertmanager } from './alertmanager.ts'
 import { openConfiguredReceivers, type ReceiverOpening } from './receivers.ts'
 import type { AlertmanagerSettings } from './settings.ts'
+import { storageProblems, type Notices, type StateFileName } from './storage-problems.ts'
 
 export type AlertmanagerPorts = Readonly<{
   clock: Clock
@@ -34,6 +35,7 @@ export type AlertmanagerPorts = Readonly<{
   sockets: Sockets
   logger: Logger
   metrics: MetricsRegistry
+  notices?: Notices
   /** Further parts that receivers need. */
   receivers: Omit<ReceiverOpening, 'clock' | 'logger' | 'externalUrl'>
   /** Further parts that the event recorder needs. */
@@ -49,7 +51,7 @@ export type OpenAlertmanager = Readonly<{
   close: () => Promise<void>
 }>
 
-/** Throws if files or the address cannot be used, or if the configuration is invalid. */
+/** Throws if the address cannot be used, or if the configuration is invalid. */
 export async function openAlertmanager(
   settings: AlertmanagerSettings,
   config: AlertmanagerConfig,
@@ -57,12 +59,12 @@ export async function openAlertmanager(
 ): Promise<OpenAlertmanager> {
   const { flags, features, options, dataDirectory } = settings
   const { clock, random, disk, logger, metrics } = ports
-  makeDurableDirectory(disk, dataDirectory)
-  const stateOptions = (name: string) => ({
+  const onProblemOf = storageProblems(metrics, ports.notices)
+  const stateOptions = (name: StateFileName) => ({
     clock,
     logger: logger.child({ component: name }),
     metrics,
-    file: { disk, path: `${dataDirectory}/${name}` },
+    file: { disk, path: `${dataDirectory}/${name}`, onProblem: onProblemOf(name) },
     retentionMs: flags['data.retention'],
     maintenanceMs: flags['data.maintenance-interval'],
   })

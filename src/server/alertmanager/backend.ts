@@ -3,7 +3,12 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Alertmanager } from './alertmanager.ts'
 
 /** Connects the API to an Alertmanager. @param reload reads the configuration file again. */
-export function alertmanagerBackend(alertmanager: Alertmanager, clock: Clock, reload: () => Promise<void>): AlertmanagerBackend {
+export function alertmanagerBackend(
+  alertmanager: Alertmanager,
+  clock: Clock,
+  reload: () => Promise<void>,
+  notices: ReadonlySet<string> = new Set(),
+): AlertmanagerBackend {
   return {
     matcherMode: alertmanager.options.matcherMode,
     startedMs: alertmanager.startedMs,
@@ -29,5 +34,6 @@ export function alertmanagerBackend(alertmanager: Alertmanager, clock: Clock, re
     suppressionOf: (alert) => alertmanager.suppressionOf(alert),
     post: (alerts) => alertmanager.postInTurns(alerts),
     reload,
+    notices,
   }
 }

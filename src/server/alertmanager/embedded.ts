@@ -10,9 +10,11 @@ import { momentOf } from '../../model/moment.ts'
 import type { OutgoingAlert } from '../../notifier/alert.ts'
 import { AlertmanagerServer } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
+import type { Notices } from './storage-problems.ts'
 
 export type EmbeddedAlertmanager = Readonly<{
-  start: () => Promise<void>
+  /** @param notices where the server's web application shows problems of this Alertmanager */
+  start: (notices: Notices) => Promise<void>
   /** Takes the alerts of this server's rules. */
   take: (alerts: readonly OutgoingAlert[]) => void
   /** The handler for a GET of this path of its API; null if there is none. */
@@ -32,7 +34,7 @@ export function embeddedAlertmanager(flags: ServeFlags, dataDirectory: string, l
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features), logger)
   return {
-    start: () => server.start(),
+    start: (notices) => server.start(notices),
     take: (alerts) =>
       server.post(
         alerts.map(({ labels, annotations, startsAtMs, endsAtMs, generatorUrl }) => ({

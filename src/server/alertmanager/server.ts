@@ -49,6 +49,7 @@ import type * as OfConfigs from './kubernetes-configs.ts'
 import { dialMetrics } from '../connection-metrics.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import type { AlertmanagerSettings } from './settings.ts'
+import type { Notices } from './storage-problems.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -71,6 +72,7 @@ export class AlertmanagerServer {
   readonly #reload: ReturnType<typeof reloadMetrics>
   /** The configuration at the start. */
   readonly #first: AlertmanagerConfig
+  readonly #notices = new Set<string>()
   #open: OpenAlertmanager | null = null
   #api: Api | null = null
   #reads: ReadonlyMap<string, Handler> = new Map()
@@ -93,8 +95,11 @@ export class AlertmanagerServer {
     return this.#api?.addresses ?? []
   }
 
-  /** Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address. */
-  async start(): Promise<void> {
+  /**
+   * Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address.
+   * @param hostNotices those of the server that contains this Alertmanager
+   */
+  async start(hostNotices?: Notices): Promise<void> {
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
     const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#first
@@ -106,6 +111,10 @@ export class AlertmanagerServer {
       sockets: nodeSockets(),
       logger,
       metrics,
+      notices: {
+        add: (text) => (this.#notices.add(text), hostNotices?.add(text)),
+        remove: (text) => (this.#notices.delete(text), hostNotices?.remove(text)),
+      },
       receivers: {
         http: tracedHttp(this.#http, this.#tracing),
         mail: nodeMail(),
@@ -125,7 +134,7 @@ export class AlertmanagerServer {
     const { alertmanager, runtime } = this.#open
     await this.#applied(config)
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
-    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload())
+    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#notices)
     this.#reads = alertmanagerReads(backend, clock)
     const profiles = profilesBackend({
       profiler: nodeProfiler({ threads: () => [] }, logger),

@@ -164,7 +164,7 @@ export class Server {
   async start(): Promise<void> {
     const { flags, dataDirectory, features } = this.#settings
     const { alertmanager, opening, loaded } = this.#parts
-    await alertmanager?.start()
+    await alertmanager?.start(this.#notifications)
     const storage = await opening.storage
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#configuration.apply()

@@ -1,11 +1,11 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
 import { useApi } from '../load.ts'
 
-type Notice = Readonly<{ text: string; date: string; active: boolean }>
+type Notice = Readonly<{ text: string; active: boolean }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
-export function Notices() {
-  const { answer, problem } = useApi<readonly Notice[]>('api/v1/notifications', {}, 5_000)
+export function Notices({ path }: Readonly<{ path: string }>) {
+  const { answer, problem } = useApi<readonly Notice[]>(path, {}, 5_000)
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))
   return (

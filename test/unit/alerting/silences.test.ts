@@ -143,17 +143,21 @@ it('every acknowledged change outlives a crash, at whatever operation', async ()
     disk.stopAt(disk.operations + at)
     const known = new Map<string, number>()
     const changes = async (seed: number): Promise<void> => {
-      const silences = openSilences(clock, { disk, seed })
+      // the store continues in memory when the disk stops, but a machine that has stopped acknowledges nothing
+      let isStopped = false
+      const silences = openSilences(clock, { seed, file: { disk, path: '/data/silences', onProblem: () => (isStopped = true) } })
       for (let i = 0; i < 6; i++) {
         const id = await silences.set(draft(clock))
+        if (isStopped) return
         known.set(id, startMs + hourMs)
         await silences.set(draft(clock, { id, startsAtMs: startMs, endsAtMs: startMs + 2 * hourMs }))
+        if (isStopped) return
         known.set(id, startMs + 2 * hourMs)
         if (i === 3) await silences.close()
         if (i === 3) return changes(seed + 1)
       }
     }
-    await changes(1).catch(() => {})
+    await changes(1)
     disk.crash()
     const after = openSilences(clock, { disk, seed: 1000 + at })
     for (const [id, endsAtMs] of known) expect(after.get(id)?.endsAtMs, `stop at ${at}`).toBeGreaterThanOrEqual(endsAtMs)
@@ -161,18 +165,6 @@ it('every acknowledged change outlives a crash, at whatever operation', async ()
     const again = openSilences(clock, { disk })
     expect([...again.all()], `stop at ${at}`).toEqual([...after.all()])
   }
-})
-
-it('a full disk refuses a silence, which then does not count', async () => {
-  const clock = simulatedClock(startMs)
-  const disk = simulatedDisk(seededRng(1))
-  const silences = openSilences(clock, { disk })
-  disk.setFree(20)
-  await expect(silences.set(draft(clock))).rejects.toMatchObject({ code: 'STORAGE_FULL' })
-  expect([...silences.all()]).toEqual([])
-  disk.setFree(1e9)
-  const id = await silences.set(draft(clock))
-  expect([...openSilences(clock, { disk }).all()].map((silence) => silence.id)).toEqual([id])
 })
 
 it('--log.silences: changes are logged in the words of Alertmanager', async () => {

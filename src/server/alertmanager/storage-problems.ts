@@ -1,0 +1,30 @@
+// Reports state files that cannot be written, in a metric and in a notice of the web application.
+import type { MetricsRegistry } from '../../base/metrics.ts'
+
+/** Messages that the web application shows above every page. */
+export type Notices = Readonly<{ add: (text: string) => void; remove: (text: string) => void }>
+
+const consequences = {
+  silences: 'Silences are kept in memory only, and a restart loses the latest changes',
+  nflog: 'The notification log is kept in memory only, and a restart may repeat notifications',
+}
+export type StateFileName = keyof typeof consequences
+
+/** Returns the `onProblem` callback for each file. */
+export function storageProblems(metrics: MetricsRegistry, notices: Notices | undefined) {
+  const failing = metrics.gauge(
+    'promhive_alertmanager_storage_failing',
+    'Whether a state file cannot be written, so that changes are kept in memory only.',
+    ['file'],
+  )
+  return (file: StateFileName): ((problem: string | null) => void) => {
+    const gauge = failing.labels(file)
+    let shown: string | null = null
+    return (problem) => {
+      gauge.set(problem === null ? 0 : 1)
+      if (shown !== null) notices?.remove(shown)
+      shown = problem === null ? null : `${consequences[file]}: ${problem}`
+      if (shown !== null) notices?.add(shown)
+    }
+  }
+}
