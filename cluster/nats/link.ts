@@ -2,7 +2,7 @@
 import { Places } from '../../src/base/places.ts'
 import type { NatsOptions } from './options.ts'
 import {
-  connect,
+  AuthorizationError,
   NoRespondersError,
   RequestError,
   TimeoutError,
@@ -14,8 +14,10 @@ import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nat
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { StoreAnswers } from './answers.ts'
 import { authenticator } from './credentials.ts'
+import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
 import { connectionProblem } from './problem.ts'
+import { connectToNats } from './transport.ts'
 
 /** Oldest supported version of the server: it has direct reads, and consumers with names. Debian 12 has 2.9.10. */
 const versionMin = [2, 9] as const
@@ -26,6 +28,7 @@ const questionMs = 700
 const silenceMsMax = 4000
 const firstTryMs = 5000
 const retryMs = 1000
+const reconnectFailuresMax = 20
 
 /** What a stream says to a message: its offset, or why it was not taken. */
 export type StoreAnswer = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
@@ -43,11 +46,15 @@ export class NatsLink {
   portionRecordsMax = Infinity
   /** Streams that the servers do not let this node read, and why. */
   readonly unread = new Map<string, string>()
+  readonly fullStorage: FullStorage
+  /** The reasons that were logged since the connection was lost. */
+  readonly #reconnectFailures = new Set<string>()
   #answers: StoreAnswers | null = null
   readonly #turns = new Set<(connected: boolean) => void>()
 
   private constructor(options: NatsOptions) {
     this.options = options
+    this.fullStorage = new FullStorage(hiveNames(options.hive).fullSubject, options.clock)
   }
 
   /** @throws PromhiveError UNAVAILABLE (not where `patient`) or CONFIG_INVALID, with what to do in the message. */
@@ -113,7 +120,11 @@ export class NatsLink {
     const startMs = clock.monotonicMs()
     for (let waitMs = 20; this.connected; waitMs *= 2) {
       const answer = await this.#answers!.request(subject, message, answerMs, headers)
-      if (answer !== null) return answer.json<StoreAnswer>()
+      if (answer !== null) {
+        const result = answer.json<StoreAnswer>()
+        if (result.error !== undefined) this.fullStorage.noteRejection(result.error.description ?? '')
+        return result
+      }
       if (clock.monotonicMs() + waitMs - startMs > answerMs) break
       await clock.sleep(waitMs)
     }
@@ -139,7 +150,7 @@ export class NatsLink {
   async #connect(): Promise<void> {
     const { options } = this
     const auth = authenticator(options.credentials)
-    const given: ConnectionOptions = {
+    const given = {
       servers: [...options.servers],
       name: options.name,
       inboxPrefix: hiveNames(options.hive).inbox,
@@ -156,7 +167,7 @@ export class NatsLink {
     }
     let connection: NatsConnection
     try {
-      connection = await connect(given)
+      connection = await connectToNats(given, (error) => this.#logReconnectFailure(error))
     } catch (thrown) {
       throw connectionProblem(thrown, options)
     }
@@ -169,6 +180,7 @@ export class NatsLink {
     }
     if (this.#closed) return connection.close()
     this.connection = connection
+    this.fullStorage.attach(connection)
     this.#answers = new StoreAnswers(connection, hiveNames(options.hive).inbox, options.clock)
     this.#turn(true)
     void this.#watch(connection)
@@ -197,15 +209,27 @@ export class NatsLink {
         this.#turn(false)
       } else if (status.type === 'reconnect') {
         logger.info({ server: status.server }, 'Connected to NATS again')
+        this.#reconnectFailures.clear()
         this.#turn(true)
       }
     }
   }
 
+  /** Logs each reason once, because attempts are repeated twice a second. */
+  #logReconnectFailure(error: Error): void {
+    const why = connectionProblem(error, this.options).message
+    if (this.#closed || this.#reconnectFailures.has(why) || this.#reconnectFailures.size >= reconnectFailuresMax) return
+    this.#reconnectFailures.add(why)
+    this.options.logger.warn({ why }, 'Cannot reconnect to NATS')
+  }
+
   /** Logs what NATS refuses, from the first request on: a user who may not receive answers would otherwise only see requests time out. */
   async #watchRefusals(connection: NatsConnection): Promise<void> {
-    for await (const status of connection.status())
-      if (status.type === 'error') this.options.logger.error({ why: messageOf(status.error) }, 'NATS rejects a request of this node')
+    for await (const status of connection.status()) {
+      // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
+      if (status.type === 'error' && !(status.error instanceof AuthorizationError))
+        this.options.logger.error({ why: messageOf(status.error) }, 'NATS rejects a request of this node')
+    }
   }
 
   #turn(connected: boolean): void {

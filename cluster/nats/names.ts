@@ -3,6 +3,7 @@
 //   promhive.<hive>.table            the table, kept by the stream promhive-<hive>-table
 //   promhive.<hive>.sent.<shard>     progress of remote write in a shard, kept by the stream promhive-<hive>-sent
 //   promhive.<hive>.sent.alerts      alerts that fire, kept by the same stream
+//   promhive.<hive>.full             JetStream has rejected a write of a node for lack of storage
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          answers to them      promhive.<hive>.inbox.…  answers of the servers
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -21,6 +22,7 @@ export interface HiveNames {
   /** `*` stands for all names. */
   sentSubject(name: SentName | '*'): string
   readonly sentStream: string
+  readonly fullSubject: string
   readonly bus: string
   readonly reply: string
   readonly inbox: string
@@ -48,6 +50,7 @@ export function hiveNames(hive: string): HiveNames {
     tableStream: `${streams}-table`,
     sentSubject: (name) => `${root}.sent.${name}`,
     sentStream: `${streams}-sent`,
+    fullSubject: `${root}.full`,
     bus: `${root}.bus`,
     reply: `${root}.reply`,
     inbox: `${root}.inbox`,

@@ -3,6 +3,7 @@ import type { NatsOptions } from './options.ts'
 import { AuthorizationError, TimeoutError, UserAuthenticationExpiredError } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { describe } from './credentials.ts'
+import { ClientCertificateError } from './transport.ts'
 
 /** UNAVAILABLE if trying again may succeed, CONFIG_INVALID if the configuration must be changed. */
 export function connectionProblem(thrown: unknown, { servers, credentials, tls }: NatsOptions): PromhiveError {
@@ -11,6 +12,14 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
   const cause = (thrown instanceof Error ? thrown.cause : undefined) ?? thrown
   const code = String((cause as { code?: unknown } | undefined)?.code ?? '')
   const message = messageOf(thrown)
+  // Not CONFIG_INVALID, so that a member whose certificate has expired still starts, and connects when the file is renewed.
+  if (thrown instanceof ClientCertificateError)
+    return problem(
+      'UNAVAILABLE',
+      tls?.cert === undefined
+        ? 'the server wants a client certificate; set --cluster.nats-cert and --cluster.nats-key'
+        : `the server refuses the client certificate ${tls.cert}; it may have expired, or be signed by another CA`,
+    )
   if (thrown instanceof UserAuthenticationExpiredError) return problem('CONFIG_INVALID', `${describe(credentials)} has expired`)
   if (thrown instanceof AuthorizationError || /authorization|authentication/i.test(message))
     return problem(
@@ -21,11 +30,13 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
     return problem('UNAVAILABLE', 'nothing listens there; start one with `nats-server -js`, or correct the address')
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return problem('UNAVAILABLE', 'the name cannot be resolved')
   if (thrown instanceof TimeoutError || code === 'ETIMEDOUT') {
-    // A server that wants a client certificate ends the connection without a message that would reach this client.
+    // The alert of a server that wants a client certificate can be lost when it resets the connection.
     const certificate = tls !== null && tls.cert === undefined ? 'the server may want a client certificate, or ' : ''
     return problem('UNAVAILABLE', `no answer in time; ${certificate}a firewall may block the connection, or another program uses this port`)
   }
   if (/does not support 'tls'/.test(message)) return problem('CONFIG_INVALID', 'the server has no TLS, but TLS is asked for')
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return problem('CONFIG_INVALID', `the server's certificate is not good (${message.trim()}); use an address that is in the certificate`)
   if (/^(CERT_|ERR_TLS_CERT|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO)/.test(code))
     return problem(
       'CONFIG_INVALID',

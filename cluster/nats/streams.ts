@@ -114,13 +114,15 @@ export class Streams {
         await clock.sleep(waitMs)
       }
     } catch (thrown) {
-      if (noPeers.has(errorCodeOf(thrown)))
+      // A cluster also finds no peers for a stream if the servers are running but have no room.
+      if (noPeers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
         throw new PromhiveError(
           'UNAVAILABLE',
           `cannot make the stream ${name} with ${replicas} copies: too few NATS servers are there; start the others, or ask for fewer copies`,
           { stream: name, replicas },
           thrown,
         )
+      this.#link.fullStorage.noteRejection(messageOf(thrown))
       throw unavailable(`make the stream ${name}`, thrown)
     }
   }

@@ -39,6 +39,8 @@ export type ClusterStatus = Readonly<{
   copies: number
   /** Records that wait on this node's disk because the NATS servers do not accept them. */
   recordsKept: number
+  /** JetStream's reason if it has rejected a write of any node for lack of storage within the last seconds, else null. */
+  natsFull: string | null
   /** Samples that are permanently lost, because the NATS servers lost logs and every node with a copy had crashed; null if none are. */
   gone: GoneStatus | null
   nodes: readonly ClusterNodeStatus[]
@@ -49,3 +51,7 @@ export type ClusterStatus = Readonly<{
   /** Descriptions of what remains to be done until `settled`. */
   underWay: readonly string[]
 }>
+
+/** The message of the tool and the web application for `natsFull`. */
+export const natsFullText = (reason: string): string =>
+  `JetStream is full (${reason}): nodes spool new samples on their own disks. Check max_file of NATS, the limits of the account and --cluster.nats-log-size`

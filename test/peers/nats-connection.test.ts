@@ -221,7 +221,7 @@ describe.skipIf(natsMissing !== '')(
         { config: `tls { cert_file: "${server.cert}", key_file: "${server.key}", ca_file: "${server.ca}", verify: true, timeout: 10 }` },
         [
           [{ tls: { ca: server.ca, ...client } }, null],
-          [{ tls: { ca: server.ca } }, 'the server may want a client certificate'],
+          [{ tls: { ca: server.ca } }, 'a client certificate'],
           [{ tls: client }, 'name the CA that signed it'],
           [{}, 'name the CA that signed it'],
         ],

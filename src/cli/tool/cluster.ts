@@ -1,7 +1,7 @@
 // `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0 success, 1 failure.
 import { Command } from 'commander'
 import { PromhiveError } from '../../base/errors.ts'
-import type { ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
+import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-answers.ts'
 import { tellGone } from '../../../actors/hive/gone-news.ts'
 import { largest } from '../../base/extremes.ts'
@@ -197,7 +197,8 @@ export function printStatus(status: ClusterStatus): string[] {
     ...(lost > 0
       ? [`${lost} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`]
       : []),
-    // Older nodes do not report this number
+    // Older nodes report neither of these
+    ...((status.natsFull ?? null) === null ? [] : [natsFullText(status.natsFull!)]),
     ...((status.recordsKept ?? 0) > 0
       ? [
           `${status.node} stores ${status.recordsKept} records on its disk, which the NATS servers have not accepted yet; see its log for the reason`,

@@ -14,6 +14,7 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
  * @param copies asks all nodes for their copies.
  * @param recordsKept the number of records that wait on this node for the NATS servers.
  * @param unsettled descriptions of what this node still has to do for its own copies.
+ * @param natsFull see ClusterStatus.
  */
 export function clusterBackend(
   hive: string,
@@ -21,6 +22,7 @@ export function clusterBackend(
   copies: ClusterBackend['copies'],
   recordsKept: () => number = () => 0,
   unsettled: () => readonly string[] = () => [],
+  natsFull: () => string | null = () => null,
 ): ClusterBackend {
   /** Finds a node by name, or else by number. */
   const find = (asked: string): ClusterNode => {
@@ -31,7 +33,7 @@ export function clusterBackend(
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
   }
   return {
-    status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsKept() }),
+    status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsKept(), natsFull: natsFull() }),
     copies,
     drain: async (node) => membership.drain(find(node).number),
     restore: async (node) => membership.restore(find(node).number),
@@ -39,7 +41,11 @@ export function clusterBackend(
   }
 }
 
-function clusterStatus(hive: string, membership: NodeMembership, unsettled: readonly string[]): Omit<ClusterStatus, 'recordsKept'> {
+function clusterStatus(
+  hive: string,
+  membership: NodeMembership,
+  unsettled: readonly string[],
+): Omit<ClusterStatus, 'recordsKept' | 'natsFull'> {
   const { table, isApart } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))

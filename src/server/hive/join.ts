@@ -37,6 +37,8 @@ export interface Hive {
   /** The shared progress of remote write in a shard. */
   sent(name: SentName): VersionedValue
   readonly membership: NodeMembership
+  /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
+  natsFull(): string | null
   metrics(): MetricFamily[]
   close(): Promise<void>
 }
@@ -103,6 +105,7 @@ export async function joinHive(options: JoinOptions, parts: JoinParts): Promise<
       log: nats.log,
       sent: (name) => nats.sent(name),
       membership,
+      natsFull: () => nats.link.fullStorage.reason,
       metrics: () => [...clusterMetrics(membership), ...nats.metrics()],
       async close() {
         membership.stop()

@@ -400,6 +400,7 @@ export class Server {
               () => ask(questions.shardCopies, null),
               () => member.storage.recordsKept,
               () => member.storage.unsettled(),
+              () => member.hive.natsFull(),
             ),
       alertmanager: this.#shownAlertmanager(),
       otlp: this.#otlp,

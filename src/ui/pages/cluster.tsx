@@ -1,5 +1,5 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far copies are behind the log.
-import type { ClusterNodeStatus, ClusterStatus, ShardCopyStatus } from '../../../protocols/http/cluster-answers.ts'
+import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ShardCopyStatus } from '../../../protocols/http/cluster-answers.ts'
 import { largest } from '../extremes.ts'
 import { isHive, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
@@ -39,6 +39,7 @@ export default function ClusterPage() {
         </span>
       </div>
       <Problem text={problem} />
+      {status.natsFull !== null && <Problem text={natsFullText(status.natsFull)} />}
       {status.cutOff && <Problem text="This node has no contact to the others: its data may be outdated." />}
       <p>
         <State of={silent.length > 0 || short > 0 ? 'bad' : status.settled ? 'good' : 'waiting'}>

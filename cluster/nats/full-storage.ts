@@ -1,0 +1,47 @@
+// Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core NATS message, which needs no storage.
+import type { NatsConnection } from '@nats-io/transport-node'
+import type { Clock } from '../../src/ports/clock.ts'
+import { isFull } from './problem.ts'
+
+/** Rejected writes are retried every second or sooner. If none was rejected for this long, there is room again. */
+const expiryMs = 10_000
+const notifyEveryMs = 2_000
+const reasonLengthMax = 500
+
+export class FullStorage {
+  readonly #subject: string
+  readonly #clock: Clock
+  #connection: NatsConnection | null = null
+  #reason = ''
+  #rejectedAtMs = -Infinity
+  #notifiedAtMs = -Infinity
+
+  constructor(subject: string, clock: Clock) {
+    this.#subject = subject
+    this.#clock = clock
+  }
+
+  /** Why JetStream has recently rejected a write of any node for lack of storage; null if it has not. */
+  get reason(): string | null {
+    return this.#clock.monotonicMs() - this.#rejectedAtMs < expiryMs ? this.#reason : null
+  }
+
+  attach(connection: NatsConnection): void {
+    this.#connection = connection
+    connection.subscribe(this.#subject, { callback: (error, message) => void (error === null && this.#record(message.string())) })
+  }
+
+  /** Takes JetStream's description of any rejected request. */
+  noteRejection(description: string): void {
+    if (!isFull(description)) return
+    this.#record(description)
+    if (this.#rejectedAtMs - this.#notifiedAtMs < notifyEveryMs || this.#connection?.isClosed() !== false) return
+    this.#notifiedAtMs = this.#rejectedAtMs
+    this.#connection.publish(this.#subject, this.#reason)
+  }
+
+  #record(reason: string): void {
+    this.#reason = reason.slice(0, reasonLengthMax)
+    this.#rejectedAtMs = this.#clock.monotonicMs()
+  }
+}
