@@ -10,6 +10,7 @@ import {
   FunctionError,
   ListValue,
   MapValue,
+  OmittedValue,
   StructValue,
   TimeValue,
   canBeNil,
@@ -269,7 +270,8 @@ export class Execution<E> {
       for (let i = 0n; i < count; i++) if (!iterate(undefined, i)) break
     } else if (value instanceof ListValue) {
       empty = value.items.length === 0
-      for (let i = 0; i < value.items.length; i++) if (!iterate(BigInt(i), value.items[i])) break
+      let i = 0n
+      for (const item of value.items) if (!(item instanceof OmittedValue) && !iterate(i++, item)) break
     } else if (value instanceof MapValue) {
       empty = value.entries.size === 0
       for (const key of sortedKeys(value)) if (!iterate(key, value.entries.get(key))) break

@@ -1,7 +1,7 @@
 import { formatSampleValue } from '../model/number-text.ts'
 import { printValue, sortedKeys } from './print.ts'
 import { formatTime } from './time.ts'
-import { DurationValue, ListValue, MapValue, PrintedValue, SafeText, StructValue, TimeValue } from './value.ts'
+import { DurationValue, ListValue, MapValue, OmittedValue, PrintedValue, SafeText, StructValue, TimeValue } from './value.ts'
 
 /** Converts template values to JSON like Go's encoding/json. */
 
@@ -22,7 +22,7 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
   if (value instanceof DurationValue) return String(value.nanos)
   if (value instanceof PrintedValue) return quoteJson(value.text)
   if (value instanceof ListValue) {
-    const parts = value.items.map((item) => goJson(item, depth + 1))
+    const parts = value.items.filter((item) => !(item instanceof OmittedValue)).map((item) => goJson(item, depth + 1))
     return parts.find((part) => typeof part !== 'string') ?? `[${parts.join(',')}]`
   }
   const fields: [string, unknown][] =

@@ -85,6 +85,9 @@ export class StructValue {
   }
 }
 
+/** An item of a list that `range` and JSON skip, while `len`, `index` and `slice` still see it. This shortens a template's output without changing its counts. */
+export class OmittedValue extends StructValue {}
+
 /** A value that can only be printed, such as a histogram. */
 export class PrintedValue {
   readonly goType: GoType

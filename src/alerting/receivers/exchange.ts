@@ -1,6 +1,6 @@
 // Shared parts of integrations that use HTTP: sending a request, judging its answer, writing JSON as Go does, and truncating texts.
 import type { Cancellation } from '../../base/cancel.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { PromhiveError, messageOf } from '../../base/errors.ts'
 import { retryAfterMs } from '../../base/retry-after.ts'
@@ -165,18 +165,4 @@ export function truncate(text: string, charactersMax: number): string {
   const characters = Array.from(text)
   if (characters.length <= charactersMax) return text
   return charactersMax <= 3 ? characters.slice(0, charactersMax).join('') : `${characters.slice(0, charactersMax - 1).join('')}…`
-}
-
-/** The same for UTF-8 bytes. */
-export function truncateBytes(text: string, bytesMax: number): string {
-  return utf8Bytes(text).length <= bytesMax ? text : `${cutBytes(text, bytesMax - 3)}…`
-}
-
-/** Cuts a text to `bytesMax` without splitting a character. */
-export function cutBytes(text: string, bytesMax: number): string {
-  const bytes = utf8Bytes(text)
-  if (bytes.length <= bytesMax) return text
-  let end = bytesMax
-  while (end > 0 && (bytes[end]! & 0xc0) === 0x80) end--
-  return utf8Text(bytes.subarray(0, end))
 }

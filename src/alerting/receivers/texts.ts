@@ -1,17 +1,22 @@
 // The texts of one notification, from the templates of the configuration. If a template for people fails, they get the alerts as plain text with the error, because a page
 // with the wrong text is better than none. If the template of an address fails, nothing can be sent.
+// A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../base/logger.ts'
 import { labelPairs } from '../../model/labels.ts'
 import type { Labels } from '../../model/labels.ts'
 import { escapeHtml } from '../../template/escape-text.ts'
 import type { Expansion } from '../../template/expand.ts'
 import type { Notification } from '../notification.ts'
-import { statusOf, templateData } from '../templates/data.ts'
+import { listingOnly, statusOf, templateData } from '../templates/data.ts'
 import type { Templates } from '../templates/templates.ts'
 import { SendFailure } from './failure.ts'
+import { addParagraph, cutToFit, moreAlerts, mostThatFit, type SizeLimit } from './size-limit.ts'
 
 /** The maximum number of alerts in the plain text. */
 const alertsMax = 20
+
+/** `fewerAlerts` is still a complete output of its template; `cut` ends in the middle of one. */
+export type FittedText = Readonly<{ text: string; shortened: 'no' | 'fewerAlerts' | 'cut' }>
 
 export class Texts {
   #data: ReturnType<typeof templateData> | null = null
@@ -42,7 +47,8 @@ export class Texts {
     return this.#or(this.#text(template), () => '')
   }
   /** Text for people, with the alerts as plain text if the template fails. */
-  say(template: string): string {
+  say(template: string, limit?: SizeLimit): string {
+    if (limit !== undefined) return this.fit(template, limit, 'text').text
     return this.#or(this.#text(template), (mistake) => plainText(this.#notification, mistake))
   }
   /** One line of text for people. */
@@ -51,10 +57,52 @@ export class Texts {
   }
   /** A part of an HTML page. */
   html(template: string): string {
-    return this.#or(
-      this.#templates.html(template, this.data),
-      (mistake) => `<pre>${escapeHtml(plainText(this.#notification, mistake))}</pre>`,
-    )
+    return this.#or(this.#templates.html(template, this.data), (mistake) => preformatted(plainText(this.#notification, mistake)))
+  }
+
+  /** Like `say` or `html`, within a limit. Only if the first alert alone is too long is the text cut. */
+  fit(template: string, limit: SizeLimit, format: 'text' | 'html'): FittedText {
+    const total = this.#notification.alerts.length
+    const fits = (text: string): boolean => limit.sizeOf(text) <= limit.max
+    const expand = (texts: Texts): Expansion => (format === 'html' ? this.#templates.html(template, texts.data) : texts.#text(template))
+    const whole = expand(this)
+    if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
+
+    if (whole.kind === 'failed' && !/\boutput exceeds\b/.test(whole.message)) return this.#fitPlainText(whole, limit, format)
+    const withNote = (text: string, listed: number): string => (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
+    let text = ''
+    const listed = mostThatFit(total - 1, (count) => {
+      const result = expand(this.listingOnly(count))
+      const candidate = result.kind === 'ok' ? withNote(result.text, count) : null
+      if (candidate === null || !fits(candidate)) return false
+      text = candidate
+      return true
+    })
+    if (listed > 0) return { text, shortened: 'fewerAlerts' }
+
+    const first = total > 1 ? expand(this.listingOnly(1)) : whole
+    if (first.kind === 'failed') return this.#fitPlainText(first, limit, format)
+    const listsAlerts = whole.kind === 'failed' || whole.text !== first.text
+    return { text: cutToFit(first.text, listsAlerts ? moreAlerts(total - 1) : '', limit, format === 'html'), shortened: 'cut' }
+  }
+
+  /** Texts whose templates list only `count` alerts. */
+  listingOnly(count: number): Texts {
+    const texts = new Texts(this.#notification, this.#templates, this.#logger)
+    texts.#data = listingOnly(this.data, count)
+    texts.#reported = this.#reported
+    return texts
+  }
+
+  #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
+    const mistake = this.#or(failed, (message) => message)
+    const textOf = (count: number): string => {
+      const plain = plainText(this.#notification, mistake, count)
+      return format === 'html' ? preformatted(plain) : plain
+    }
+    const listed = mostThatFit(alertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
+    if (listed === 0) return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut' }
+    return { text: textOf(listed), shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no' }
   }
 
   #text(template: string): Expansion {
@@ -68,22 +116,24 @@ export class Texts {
   }
 }
 
-const listed = (labels: Labels): string => Array.from(labelPairs(labels), ([name, value]) => `${name}=${value}`).join(', ')
+const preformatted = (text: string): string => `<pre>${escapeHtml(text)}</pre>`
+
+const pairsOf = (labels: Labels): string => Array.from(labelPairs(labels), ([name, value]) => `${name}=${value}`).join(', ')
 
 function headline({ alerts, groupLabels }: Notification): string {
   const firing = alerts.filter(({ status }) => status === 'firing').length
-  return `[${statusOf(alerts).toUpperCase()}${firing > 0 ? `:${firing}` : ''}] ${listed(groupLabels)}`.trim()
+  return `[${statusOf(alerts).toUpperCase()}${firing > 0 ? `:${firing}` : ''}] ${pairsOf(groupLabels)}`.trim()
 }
 
-function plainText(notification: Notification, mistake: string): string {
+function plainText(notification: Notification, mistake: string, count = alertsMax): string {
   const { alerts } = notification
   const lines = alerts
-    .slice(0, alertsMax)
+    .slice(0, count)
     .flatMap((alert) => [
-      `${alert.status}: ${listed(alert.labels)}`,
+      `${alert.status}: ${pairsOf(alert.labels)}`,
       ...Array.from(labelPairs(alert.annotations), ([name, value]) => `  ${name}: ${value}`),
     ])
-  if (alerts.length > alertsMax) lines.push(`and ${alerts.length - alertsMax} more`)
+  if (alerts.length > count) lines.push(`and ${alerts.length - count} more`)
   return [headline(notification), ...lines, '', `This is plain text because the template of the message has a mistake: ${mistake}`].join(
     '\n',
   )

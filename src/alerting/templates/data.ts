@@ -4,7 +4,7 @@ import { labelPairs, labelValue, labelsToObject } from '../../model/labels.ts'
 import type { Labels } from '../../model/labels.ts'
 import { printMoment, zeroMoment } from '../../model/moment.ts'
 import type { Moment } from '../../model/moment.ts'
-import { ListValue, MapValue, StructValue, TimeValue } from '../../template/value.ts'
+import { ListValue, MapValue, OmittedValue, StructValue, TimeValue } from '../../template/value.ts'
 import type { Methods } from '../../template/value.ts'
 import type { Notification, NotifiedAlert } from '../notification.ts'
 
@@ -115,13 +115,21 @@ export function templateData(told: Told): StructValue {
   return new StructValue(fields, 'template.Data', { pointer: true, jsonNames: dataJson })
 }
 
+/** A copy of `templateData` in which templates list only `count` alerts, firing ones first. Counts and common labels remain those of all alerts. */
+export function listingOnly(data: StructValue, count: number): StructValue {
+  const all = data.fields.get('Alerts') as ListValue
+  const listed = new Set([...ofStatus(all, 'firing').items, ...ofStatus(all, 'resolved').items].slice(0, count))
+  const alerts = (all.items as readonly StructValue[]).map((one) => (listed.has(one) ? one : new OmittedValue(one.fields, one.goType, one)))
+  return new StructValue(new Map(data.fields).set('Alerts', new ListValue(alerts, all.goType, all.methods)), data.goType, data)
+}
+
 /** The same data as a plain object for webhooks, which need no template values. */
-export function plainData(told: Told): Record<string, unknown> {
+export function plainData(told: Told, listedMax = Infinity): Record<string, unknown> {
   const { alerts } = told
   return {
     receiver: escapedReceiver(told.receiver),
     status: statusOf(alerts),
-    alerts: alerts.map((alert) => ({
+    alerts: alerts.slice(0, listedMax).map((alert) => ({
       status: alert.status,
       labels: labelsToObject(alert.labels),
       annotations: labelsToObject(alert.annotations),

@@ -2,10 +2,11 @@
 import { hmacSha256 } from '../../../base/digests.ts'
 import { always, bool, field, list, struct, text, type ValueOf } from '../../../config/schema.ts'
 import { jsonObject } from '../answer.ts'
-import { hook, post, secretOf, truncateBytes } from '../exchange.ts'
+import { hook, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { byteCount, bytes } from '../size-limit.ts'
 
 const section = struct(
   'dingtalk.plain',
@@ -46,7 +47,7 @@ function open(options: DingTalkOptions, parts: IntegrationParts): Send {
     }
     // DingTalk notifies only people who are also mentioned in the text
     const named = [...people.atMobiles, ...people.atUserIds].map((one) => ` @${one}`).join('')
-    const markdown = { title: texts.title(options.title), text: truncateBytes(texts.say(options.message), 19_000 - named.length) + named }
+    const markdown = { title: texts.title(options.title), text: texts.say(options.message, bytes(19_000 - byteCount(named))) + named }
     const answer = await post(
       parts.client,
       { url: url.href, json: { msgtype: 'markdown', markdown, at: { ...people, isAtAll: options.at_all } } },

@@ -4,6 +4,7 @@ import { statusOf } from '../../templates/data.ts'
 import { filled, hook, post, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { characters } from '../size-limit.ts'
 
 const section = struct(
   'discord.plain',
@@ -24,11 +25,11 @@ export const discord: Integration<DiscordOptions> = { section, open }
 function open(options: DiscordOptions, parts: IntegrationParts): Send {
   return async ({ notification, texts, signal }) => {
     const json = {
-      content: truncate(texts.say(options.content), 2000),
+      content: texts.say(options.content, characters(2000)),
       embeds: [
         {
           title: truncate(texts.title(options.title), 256),
-          description: truncate(texts.say(options.message), 4096),
+          description: texts.say(options.message, characters(4096)),
           color: statusOf(notification.alerts) === 'firing' ? 0x992d22 : 0x2ecc71,
         },
       ],

@@ -1,8 +1,9 @@
 // Google Chat, an extension of Promhive.
 import { always, bool, struct, type ValueOf } from '../../../config/schema.ts'
-import { groupHash, hook, post, truncateBytes } from '../exchange.ts'
+import { groupHash, hook, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { bytes } from '../size-limit.ts'
 
 const section = struct(
   'googlechat.plain',
@@ -13,11 +14,14 @@ type GoogleChatOptions = ValueOf<typeof section>
 
 export const googlechat: Integration<GoogleChatOptions> = { section, open }
 
+/** The limit of 32,000 bytes is for the whole message, with its thread. */
+const textBytesMax = 31_000
+
 /** @see https://developers.google.com/workspace/chat/quickstart/webhooks */
 function open(options: GoogleChatOptions, parts: IntegrationParts): Send {
   return async ({ notification, texts, signal }) => {
     const url = new URL(hook(options, parts))
-    const json: Record<string, unknown> = { text: truncateBytes(texts.say(options.message), 32_000) }
+    const json: Record<string, unknown> = { text: texts.say(options.message, bytes(textBytesMax)) }
     if (options.threading) {
       // all messages about a group are in one thread
       json['thread'] = { threadKey: groupHash(notification) }

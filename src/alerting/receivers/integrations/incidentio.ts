@@ -1,10 +1,10 @@
 // incident.io. Source: alertmanager notify/incidentio.
-import { utf8Bytes } from '../../../base/bytes.ts'
 import { always, field, filePath, goDuration, map, struct, text, uint, type ValueOf } from '../../../config/schema.ts'
 import { jsonObject } from '../answer.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { byteCount, mostThatFit } from '../size-limit.ts'
 import { Texts } from '../texts.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
 
@@ -59,12 +59,17 @@ function open(options: IncidentIoOptions, { client, files, logger, templates }: 
     const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
     const metadata = written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, texts.extra(text)])) }
     let body = webhookMessage(told, '1', cut, Infinity, metadata)
-    if (utf8Bytes(body).length > incidentBytesMax) {
-      // one alert is enough to open the incident, and a body with all of them would be too large
-      body = webhookMessage(told, '1', cut, 1, metadata)
+    if (byteCount(body) > incidentBytesMax) {
+      const alerts = told.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
+      const listing = (count: number): string => webhookMessage({ ...told, alerts }, '1', cut + alerts.length - count, count, metadata)
+      const listed = Math.max(
+        1,
+        mostThatFit(alerts.length - 1, (count) => byteCount(listing(count)) <= incidentBytesMax),
+      )
+      body = listing(listed)
       logger.warn(
-        { alerts: told.alerts.length, max_size: incidentBytesMax },
-        'Only the first alert is sent, because of the size limit of incident.io',
+        { alerts: alerts.length, sent: listed, max_size: incidentBytesMax },
+        'Some alerts are omitted because of the size limit of incident.io',
       )
     }
     const url = secretOf(options.url, options.url_file, files, 'url_file')

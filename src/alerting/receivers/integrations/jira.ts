@@ -15,12 +15,14 @@ import {
 } from '../../../config/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import { statusOf } from '../../templates/data.ts'
+import { jsonObject } from '../answer.ts'
 import { groupHash, post, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationParts, Send } from '../parts.ts'
 import { fillStructure } from '../payload.ts'
+import { addParagraph, characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const jiraFieldStruct = struct('jira.plain', { template: field(text()), enable_update: field(optional(bool())) })
@@ -106,9 +108,17 @@ function description(text: string, isV3: boolean): unknown {
   }
 }
 
+/** Adds a paragraph to a description, which a template may have written as a document. */
+function addToDocument(text: string, note: string): string {
+  const document = jsonObject(text)
+  if (!Array.isArray(document['content'])) return addParagraph(text, note)
+  const paragraph = { type: 'paragraph', content: [{ type: 'text', text: note }] }
+  return JSON.stringify({ ...document, content: [...(document['content'] as unknown[]), paragraph] })
+}
+
 function issueFields(options: JiraOptions, texts: Texts, project: string, label: string, exists: boolean): Record<string, unknown> {
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
-  const told = truncate(texts.say(options.description.template), 32_767)
+  const told = texts.say(options.description.template, { ...characters(32_767), ...(isV3 && { addNote: addToDocument }) })
   const text = isV3 ? told.trim() : told
   const priority = texts.extra(options.priority)
   const fields: Record<string, unknown> = {

@@ -1,10 +1,11 @@
 // Mattermost. Source: alertmanager notify/mattermost.
 import { bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
-import { filled, post, secretOf, truncate } from '../exchange.ts'
+import { filled, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
 import { need, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const mattermostField = attachmentField('Mattermost')
@@ -76,6 +77,9 @@ function inherit(entry: MattermostOptions, global: ReceiverGlobals, report: Repo
   return url
 }
 
+/** Mattermost refuses an attachment whose JSON has more than 760,000 characters. */
+const attachmentTextMax = 700_000
+
 const mattermostPriorities = ['urgent', 'important', 'standard']
 
 function mattermostAttachment(options: MattermostAttachment, texts: Texts): Record<string, unknown> {
@@ -83,7 +87,7 @@ function mattermostAttachment(options: MattermostAttachment, texts: Texts): Reco
     fallback: texts.title(options.fallback),
     color: texts.extra(options.color),
     pretext: texts.say(options.pretext),
-    text: texts.say(options.text),
+    text: texts.say(options.text, { max: attachmentTextMax, sizeOf: (text) => jsonText(text).length }),
     author_name: texts.extra(options.author_name),
     author_link: texts.extra(options.author_link),
     author_icon: texts.extra(options.author_icon),
@@ -119,7 +123,7 @@ function open(options: MattermostOptions, { client, files }: IntegrationParts): 
     const channel = texts.fill(options.channel)
     const json = filled({
       // without configured attachments, the text goes into the default attachment
-      text: own.length > 0 ? truncate(texts.say(options.text), 16_383) : '',
+      text: own.length > 0 ? texts.say(options.text, characters(16_383)) : '',
       channel,
       username: texts.extra(options.username),
       icon_url: texts.extra(options.icon_url),

@@ -1,10 +1,11 @@
 // Microsoft Teams by workflows. Source: alertmanager notify/msteamsv2.
 import { struct, type ValueOf } from '../../../config/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook, post } from '../exchange.ts'
+import { hook } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { sendToTeams } from '../teams-message.ts'
 
 const section = struct(
   'msteamsv2.plain',
@@ -22,19 +23,23 @@ function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTe
 }
 
 function open(options: MsTeamsV2Options, parts: IntegrationParts): Send {
-  return async ({ notification, texts, signal }) => {
+  return async (attempt) => {
+    const { notification, texts } = attempt
     const color = statusOf(notification.alerts) === 'firing' ? 'Attention' : 'Good'
-    const content = {
+    const card = (text: string): object => ({
       $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
       type: 'AdaptiveCard',
       version: '1.2',
       body: [
         { type: 'TextBlock', text: texts.title(options.title), weight: 'Bolder', size: 'Medium', wrap: true, style: 'heading', color },
-        { type: 'TextBlock', text: texts.say(options.text), wrap: true },
+        { type: 'TextBlock', text, wrap: true },
       ],
       msteams: { width: 'full' },
-    }
-    const json = { type: 'message', attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }] }
-    await post(parts.client, { url: hook(options, parts), json }, signal)
+    })
+    const message = (text: string): object => ({
+      type: 'message',
+      attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content: card(text) }],
+    })
+    await sendToTeams(parts.client, hook(options, parts), options.text, message, attempt)
   }
 }

@@ -6,6 +6,7 @@ import { filled, groupHash, post, secretOf, truncate } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const responderTypes = ['team', 'teams', 'user', 'escalation', 'schedule']
@@ -86,7 +87,7 @@ function open(options: OpsGenieOptions, { client, files }: IntegrationParts): Se
     const own = Object.entries(options.details).map(([name, value]) => [name, texts.say(value)])
     const details = Object.fromEntries(Object.entries({ ...common, ...Object.fromEntries(own) }).sort(([a], [b]) => (a < b ? -1 : 1)))
     const message = truncate(texts.title(options.message), 130)
-    const description = texts.say(options.description)
+    const description = texts.say(options.description, characters(15_000))
     await send('POST', '', {
       alias,
       message,
@@ -96,7 +97,7 @@ function open(options: OpsGenieOptions, { client, files }: IntegrationParts): Se
       ...filled({
         responders: opsgenieResponders(options, texts),
         tags: parted(texts.extra(options.tags)),
-        note: texts.say(options.note),
+        note: texts.say(options.note, characters(25_000)),
         priority: texts.extra(options.priority),
         entity: texts.extra(options.entity),
         actions: parted(texts.extra(options.actions)),

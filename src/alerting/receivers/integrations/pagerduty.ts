@@ -1,5 +1,4 @@
 // PagerDuty. Source: alertmanager notify/pagerduty.
-import { utf8Bytes } from '../../../base/bytes.ts'
 import { always, anything, field, goDuration, list, map, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../answer.ts'
@@ -9,6 +8,7 @@ import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } fro
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
 import { fillStructure } from '../payload.ts'
+import { byteCount, moreAlerts, mostThatFit } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const defaultDetails = {
@@ -79,11 +79,17 @@ function open(options: PagerDutyOptions, parts: IntegrationParts): Send {
   const message = isV1 ? pagerdutyMessageV1 : pagerdutyMessageV2
   return async ({ notification, texts, signal }) => {
     const event = statusOf(notification.alerts) === 'resolved' ? 'resolve' : 'trigger'
-    const details = fillStructure(options.details, texts) as Record<string, unknown>
-    const make = (shown: Record<string, unknown>): string => jsonText(message(options, parts, texts, event, hash, shown))
     const hash = groupHash(notification)
-    const whole = make(details)
-    const body = utf8Bytes(whole).length > pagerdutyBytesMax ? make(tooLarge) : whole
+    const make = (details: Record<string, unknown>): string => jsonText(message(options, parts, texts, event, hash, details))
+    const detailsOf = (from: Texts) => fillStructure(options.details, from) as Record<string, unknown>
+    const fits = (json: string): boolean => byteCount(json) <= pagerdutyBytesMax
+    let body = make(detailsOf(texts))
+    if (!fits(body)) {
+      const total = notification.alerts.length
+      const listing = (count: number): string => make({ ...detailsOf(texts.listingOnly(count)), truncated: moreAlerts(total - count) })
+      const listed = mostThatFit(total - 1, (count) => fits(listing(count)))
+      body = listed > 0 ? listing(listed) : make(tooLarge)
+    }
     const judgement = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
     await post(parts.client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, judgement)
   }

@@ -4,6 +4,7 @@ import { escapeQuery } from '../../../template/escape-text.ts'
 import { post, secretOf, truncate } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { characters } from '../size-limit.ts'
 
 const section = struct(
   'pushover.plain',
@@ -39,7 +40,7 @@ export const pushover: Integration<PushoverOptions> = { section, open }
 function open(options: PushoverOptions, { client, files }: IntegrationParts): Send {
   const seconds = (ms: number): string => String(Math.trunc(ms / 1000))
   return async ({ texts, signal }) => {
-    const message = truncate(options.html ? texts.html(options.message) : texts.say(options.message), 1024).trim()
+    const message = texts.fit(options.message, characters(1024), options.html ? 'html' : 'text').text.trim()
     const parameters: Record<string, string> = {
       device: texts.extra(options.device),
       expire: seconds(options.expire),
@@ -53,7 +54,7 @@ function open(options: PushoverOptions, { client, files }: IntegrationParts): Se
       token: texts.fill(secretOf(options.token, options.token_file, files, 'token_file')),
       ...(options.ttl >= 1000 && { ttl: seconds(options.ttl) }),
       url: truncate(texts.extra(options.url), 512),
-      url_title: texts.extra(options.url_title),
+      url_title: truncate(texts.extra(options.url_title), 100),
       user: texts.fill(secretOf(options.user_key, options.user_key_file, files, 'user_key_file')),
     }
     const query = Object.entries(parameters).map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&') // prettier-ignore

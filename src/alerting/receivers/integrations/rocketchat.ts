@@ -6,6 +6,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { characters } from '../size-limit.ts'
 
 // In Alertmanager, the fields of these two structs have no YAML names, so the keys are the Go names in lower case
 const rocketchatField = struct('rocketchat.RocketchatAttachmentField', {
@@ -68,6 +69,8 @@ function inherit(entry: RocketchatOptions, global: ReceiverGlobals, report: Repo
 }
 
 const titleMax = 1024
+/** The default of a server's Message_MaxAllowedSize. */
+const messageMax = 5000
 
 function open(options: RocketchatOptions, { client, files }: IntegrationParts): Send {
   return async ({ texts, signal }) => {
@@ -92,7 +95,7 @@ function open(options: RocketchatOptions, { client, files }: IntegrationParts): 
     })
     const json = filled({
       channel,
-      text: texts.title(options.message_text),
+      text: texts.say(options.message_text, characters(messageMax)),
       emoji: texts.extra(options.emoji),
       avatar: texts.extra(options.icon_url),
       attachments: [attachment],

@@ -8,6 +8,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { bytes, characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const confirmation = struct(
@@ -117,6 +118,8 @@ function inherit(entry: SlackOptions, global: ReceiverGlobals, report: Report): 
 }
 
 const titleMax = 1024
+/** Slack cuts a longer text without an error. */
+const attachmentTextLimit = bytes(8000)
 
 function slackAttachment(options: SlackOptions, texts: Texts): Record<string, unknown> {
   const fields = options.fields.map(({ title, value, short }) => ({
@@ -148,7 +151,7 @@ function slackAttachment(options: SlackOptions, texts: Texts): Record<string, un
       title_link: texts.extra(options.title_link),
       pretext: texts.say(options.pretext),
     }),
-    text: texts.say(options.text),
+    text: texts.say(options.text, attachmentTextLimit),
     fallback: texts.title(options.fallback),
     callback_id: texts.extra(options.callback_id),
     ...filled({ fields, actions, image_url: texts.extra(options.image_url), thumb_url: texts.extra(options.thumb_url) }),
@@ -171,7 +174,8 @@ function open(options: SlackOptions, { client, files }: IntegrationParts): Send 
         icon_emoji: texts.extra(options.icon_emoji),
         icon_url: texts.extra(options.icon_url),
         link_names: options.link_names,
-        text: texts.say(options.message_text),
+        // chat.update refuses a longer text, and chat.postMessage cuts it
+        text: texts.say(options.message_text, characters(options.update_message ? 4000 : 40_000)),
       }),
       attachments: [slackAttachment(options, texts)],
     }

@@ -6,10 +6,11 @@ import { AwsAccount } from '../../../discovery/aws/account.ts'
 import { Api } from '../../../discovery/mechanisms/api.ts'
 import { defaultTlsOptions, type HttpClientOptions } from '../../../model/http-options.ts'
 import { escapeQuery } from '../../../template/escape-text.ts'
-import { accept, cutBytes, exchange, filled, groupHash, userAgent } from '../exchange.ts'
+import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { byteCount, bytes } from '../size-limit.ts'
 
 const section = struct(
   'sns.plain',
@@ -63,6 +64,12 @@ export function snsClient(
   return { ...rest, followRedirects: true, enableHttp2: true, ...(isBundleUsed && { tls: { ...tls, caFile: bundle } }) }
 }
 
+/** SNS refuses a message whose subject has a line break, or 100 characters or more. */
+function subjectOf(text: string): string {
+  const line = Array.from(text.replace(/\p{Cc}+/gu, ' '))
+  return line.length < 100 ? line.join('') : `${line.slice(0, 96).join('')}...`
+}
+
 function open(options: SnsOptions, { client, clock, files, environment }: IntegrationParts): Send {
   const account = new AwsAccount(toSigV4Options(options.sigv4), { clock, disk: files, environment })
 
@@ -70,16 +77,18 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
     const endpoint = texts.fill(options.api_url)
     const topic = texts.fill(options.topic_arn)
     const attributes = Object.entries(options.attributes).map(([name, value]) => [texts.fill(name), texts.say(value)] as const)
-    const whole = texts.say(options.message)
-    // text messages have room for 1600 bytes, everything else for 256 KB
-    const message = cutBytes(whole, options.phone_number === '' ? 256 * 1024 : 1600)
-    const named = message === whole ? attributes : [...attributes, ['truncated', 'true'] as const]
+    const marked = [...attributes, ['truncated', 'true'] as const]
+    // text messages have room for 1600 bytes, everything else for 256 KB including the attributes
+    const attributeBytes = byteCount(marked.map(([name, value]) => `${name}String${value}`).join(''))
+    const limit = bytes(options.phone_number === '' ? 256 * 1024 - attributeBytes : 1600)
+    const { text: message, shortened } = texts.fit(options.message, limit, 'text')
+    const named = shortened === 'no' ? attributes : marked
     const values: Record<string, unknown> = {
       Action: 'Publish',
       Message: message,
       ...filled({
         PhoneNumber: texts.fill(options.phone_number),
-        Subject: texts.title(options.subject),
+        Subject: subjectOf(texts.title(options.subject)),
         TargetArn: texts.fill(options.target_arn),
         TopicArn: topic,
       }),

@@ -1,12 +1,12 @@
 // Telegram. Source: alertmanager notify/telegram.
-import { utf8Bytes } from '../../../base/bytes.ts'
 import { always, bool, field, filePath, goDuration, int, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
 import { jsonObject } from '../answer.ts'
-import { exchange, filled, reasonOf, secretOf, truncate } from '../exchange.ts'
+import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { byteCount, characters, type SizeLimit } from '../size-limit.ts'
 
 const section = struct(
   'telegram.plain',
@@ -49,19 +49,15 @@ function shownLength(html: string): number {
   return Array.from(text.replace(/&(?:(?:lt|gt|amp|quot)(?![a-z])|#\d{1,7}|#x[\da-f]{1,6});?/gi, '.')).length
 }
 
+const lengthMax = 4096
+const markupBytesMax = 32_768
+const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (byteCount(html) > markupBytesMax ? Infinity : shownLength(html)) }
+
 /** Nearly all errors of Telegram are temporary, so they are retried. */
 function open(options: TelegramOptions, { client, files }: IntegrationParts): Send {
-  const lengthMax = 4096
-  const markupBytesMax = 32_768
+  const isHtml = options.parse_mode === 'HTML'
   return async ({ texts, signal }) => {
-    let text: string
-    if (options.parse_mode === 'HTML') {
-      text = texts.html(options.message)
-      // a cut within the markup would break it, and Telegram would refuse the message
-      if (utf8Bytes(text).length > markupBytesMax || shownLength(text) > lengthMax) {
-        text = 'The notification is too long for Telegram. Shorten the template of its message, or group alerts by more labels.'
-      }
-    } else text = truncate(texts.say(options.message), lengthMax)
+    const { text, shortened } = texts.fit(options.message, isHtml ? htmlLimit : characters(lengthMax), isHtml ? 'html' : 'text')
     const token = secretOf(options.bot_token, options.bot_token_file, files, 'bot_token_file')
     const chat = options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
     if (!/^-?\d+$/.test(chat)) throw new SendFailure(`cannot read chat_id_file: "${chat.slice(0, 50)}" is not a number`, true)
@@ -70,7 +66,8 @@ function open(options: TelegramOptions, { client, files }: IntegrationParts): Se
       disable_notification: options.disable_notifications ? 'true' : '',
       disable_web_page_preview: 'true',
       message_thread_id: options.message_thread_id === 0 ? '' : String(options.message_thread_id),
-      parse_mode: options.parse_mode,
+      // Telegram would refuse Markdown whose markup was cut
+      parse_mode: shortened === 'cut' && !isHtml ? '' : options.parse_mode,
       text,
     })
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`

@@ -1,10 +1,13 @@
 // VictorOps. Source: alertmanager notify/victorops.
 import { always, field, map, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { groupHash, post, secretOf, truncate } from '../exchange.ts'
+import { jsonObject } from '../answer.ts'
+import { groupHash, post, secretOf } from '../exchange.ts'
+import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { characters } from '../size-limit.ts'
 
 const victoropsFixed = [
   'routing_key',
@@ -65,10 +68,11 @@ function open(options: VictorOpsOptions, { client, files }: IntegrationParts): S
       entity_id: groupHash(notification),
       message_type: isResolved ? 'RECOVERY' : ['INFO', 'WARNING', 'CRITICAL'].includes(type) ? type : 'CRITICAL',
       monitoring_tool: texts.extra(options.monitoring_tool),
-      state_message: truncate(texts.say(options.state_message), 20_480),
+      state_message: texts.say(options.state_message, characters(20_480)),
       ...Object.fromEntries(custom),
     }
     const json = Object.fromEntries(Object.entries(message).sort(([a], [b]) => (a < b ? -1 : 1)))
-    await post(client, { url, json }, signal)
+    const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).excuse)
+    if (result === 'failure') throw new SendFailure(`error response from VictorOps: ${String(why)}`, false, 'clientError')
   }
 }

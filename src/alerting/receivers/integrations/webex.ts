@@ -1,9 +1,10 @@
 // Webex. Source: alertmanager notify/webex.
 import { always, field, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
-import { filled, post, truncateBytes } from '../exchange.ts'
+import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import { bytes } from '../size-limit.ts'
 
 const section = struct(
   'webex.plain',
@@ -29,7 +30,7 @@ function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): 
 
 function open(options: WebexOptions, { client }: IntegrationParts): Send {
   return async ({ texts, signal }) => {
-    const json = { markdown: truncateBytes(texts.say(options.message), 7439), ...filled({ roomId: texts.fill(options.room_id) }) }
+    const json = { markdown: texts.say(options.message, bytes(7439)), ...filled({ roomId: texts.fill(options.room_id) }) }
     await post(client, { url: options.api_url, json }, signal)
   }
 }

@@ -27,9 +27,7 @@ export const webhook: Integration<WebhookOptions> = { section, open }
 
 /** The body for webhooks: the templates' data and three more keys. @param cut number of omitted alerts @param listedMax maximum number of alerts in the body */
 export function webhookMessage(notification: Notification, version: string, cut: number, listedMax = Infinity, more: object = {}): string {
-  const data = plainData(notification)
-  const listed = notification.alerts.length > listedMax ? { alerts: (data['alerts'] as unknown[]).slice(0, listedMax) } : {}
-  return jsonText({ ...data, ...listed, version, groupKey: notification.groupKey, truncatedAlerts: cut, ...more })
+  return jsonText({ ...plainData(notification, listedMax), version, groupKey: notification.groupKey, truncatedAlerts: cut, ...more })
 }
 
 /** The notification with at most `max` alerts; 0 for all. */

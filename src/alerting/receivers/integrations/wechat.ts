@@ -9,6 +9,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
 import type { Attempt, Integration, IntegrationParts, Send } from '../parts.ts'
+import { bytes } from '../size-limit.ts'
 
 const section = struct(
   'wechat.plain',
@@ -68,7 +69,7 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationParts
   return async (attempt) => {
     const { texts, signal } = attempt
     if (token === '' || clock.monotonicMs() - tokenAtMs > tokenMs) await refresh(attempt)
-    const content = { content: texts.say(options.message) }
+    const content = { content: texts.say(options.message, bytes(2048)) }
     const isMarkdown = options.message_type === 'markdown'
     const json = {
       text: isMarkdown ? { content: '' } : content,
@@ -86,8 +87,8 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationParts
     if (answer.status !== 200) throw new SendFailure(`unexpected status code ${answer.status}`, true, reasonOf(answer.status))
     const { errcode, errmsg } = jsonObject(answer.text)
     if (errcode === 0) return
-    // 42001: the token has expired; the next attempt requests a new one
-    const isExpired = errcode === 42_001
+    // 42001: the token has expired, 40014: it is no longer valid; the next attempt requests a new one
+    const isExpired = errcode === 42_001 || errcode === 40_014
     if (isExpired) token = ''
     // 45009: too many calls per minute, 45033: too many concurrent calls
     const isLimited = errcode === 45_009 || errcode === 45_033

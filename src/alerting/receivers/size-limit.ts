@@ -1,0 +1,45 @@
+// Size limits of services, and the search for the most that fits into one.
+import { utf8Bytes } from '../../base/bytes.ts'
+
+export type SizeLimit = Readonly<{
+  max: number
+  /** The size of a text as the service counts it. */
+  sizeOf: (text: string) => number
+  /** Adds the note about omitted alerts to a text. By default it becomes the last paragraph. */
+  addNote?: (text: string, note: string) => string
+}>
+
+export const characters = (max: number): SizeLimit => ({ max, sizeOf: (text) => Array.from(text).length })
+export const byteCount = (text: string): number => utf8Bytes(text).length
+export const bytes = (max: number): SizeLimit => ({ max, sizeOf: byteCount })
+
+/** Has no punctuation, which Telegram's MarkdownV2 would require to be escaped. */
+export const moreAlerts = (count: number): string => `and ${count} more ${count === 1 ? 'alert' : 'alerts'}`
+
+export const addParagraph = (text: string, note: string): string => `${text.trimEnd()}\n\n${note}`
+
+/** The largest count from 1 to `max` that fits; 0 if none does. Starts with small counts, so that the cost depends on the result and not on `max`. */
+export function mostThatFit(max: number, fits: (count: number) => boolean): number {
+  let [fitting, tooMany] = [0, max + 1]
+  while (fitting + 1 < tooMany) {
+    const count = Math.min(fitting * 2 + 1, (fitting + tooMany) >>> 1)
+    if (fits(count)) fitting = count
+    else tooMany = count
+  }
+  return fitting
+}
+
+/**
+ * Cuts the end of a text, so that it fits together with the note.
+ * @param note '' for none
+ * @param isHtml removes all tags, because a cut would leave some open
+ */
+export function cutToFit(text: string, note: string, limit: SizeLimit, isHtml: boolean): string {
+  const all = Array.from(isHtml ? text.replace(/<[^<>]*>/g, '') : text)
+  const first = (count: number): string => {
+    const start = all.slice(0, count).join('')
+    const cut = count === all.length ? start : `${isHtml ? start.replace(/&#?\w*$/, '') : start}…`
+    return note === '' ? cut : addParagraph(cut, note)
+  }
+  return first(mostThatFit(all.length, (count) => limit.sizeOf(first(count)) <= limit.max))
+}

@@ -1,0 +1,40 @@
+// Sends a message to Microsoft Teams, whose connectors report failures in the body of a response with status 200.
+// Source: https://learn.microsoft.com/microsoftteams/platform/webhooks-and-connectors/how-to/connectors-using
+import type { HttpClient } from '../../ports/http.ts'
+import { accept, exchange, jsonText, reasonOf } from './exchange.ts'
+import { SendFailure } from './failure.ts'
+import type { Attempt } from './parts.ts'
+import { byteCount } from './size-limit.ts'
+
+/** Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again with half the size. */
+const messageBytesMax = 28_000
+const textBytesMin = 2_000
+
+/** @param template that of the message's text @param message puts the text into the JSON of a card */
+export async function sendToTeams(
+  client: HttpClient,
+  url: string,
+  template: string,
+  message: (text: string) => object,
+  { texts, signal }: Attempt,
+): Promise<void> {
+  const sizeOf = (text: string): number => byteCount(jsonText(text))
+  let max = Math.max(messageBytesMax - byteCount(jsonText(message(''))), textBytesMin)
+  for (;;) {
+    const text = texts.say(template, { max, sizeOf })
+    const response = await exchange(client, { url, json: message(text) }, signal)
+    const reported = /\bHTTP error (\d{3})\b/.exec(response.excuse)?.[1]
+    max = sizeOf(text) >>> 1
+    if ((response.status === 413 || reported === '413') && max >= textBytesMin) continue
+    accept(response)
+    if (reported === '429') throw new SendFailure('Microsoft Teams takes no more messages for now', true, 'rateLimited')
+    if (reported !== undefined) {
+      const reason = reasonOf(Number(reported))
+      // Microsoft asks to retry 412, which reports concurrent changes of a conversation
+      const retry = reason === 'serverError' || reported === '412'
+      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${reported}`, retry, reason)
+    }
+    if (/\bdelivery failed\b/i.test(response.excuse)) throw new SendFailure(response.excuse.slice(0, 200), true)
+    return
+  }
+}
