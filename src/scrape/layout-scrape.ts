@@ -138,6 +138,8 @@ export class LayoutScrape implements SeriesCache {
       if (!good) {
         batch.truncate()
         for (const handle of this.#opened) this.#appender.release(handle)
+        // The old layout stays, and still owns the series that were about to end
+        this.#vanished = []
       }
       counts.scraped = this.#scraped
       counts.kept = this.#kept

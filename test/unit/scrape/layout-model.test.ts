@@ -1,0 +1,93 @@
+// Scrapes of large targets against a Map, with sizes on both sides of the lengths of their steps.
+import { expect, it } from 'vitest'
+import { plainReading } from '../../../protocols/exposition/entries.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
+import { ScrapeBuffers } from '../../../src/scrape/buffers.ts'
+import { KeyedScrape } from '../../../src/scrape/keyed-scrape.ts'
+import { LayoutScrape } from '../../../src/scrape/layout-scrape.ts'
+import { defaultScrapeOptions } from '../../../src/scrape/options.ts'
+import { SampleLabels } from '../../../src/scrape/sample-labels.ts'
+import { compileRelabel } from '../../../src/relabel/relabel.ts'
+import { MemoryAppender } from '../../support/memory-appender.ts'
+import { expectSameLines, modelSeed } from '../../support/tsdb/series-model.ts'
+
+const rules = { honorTimestamps: true, trackTimestampsStaleness: false, sampleLimit: 0, exemplars: false }
+
+function target(kind: 'layout' | 'keyed') {
+  const appender = new MemoryAppender()
+  const buffers = new ScrapeBuffers()
+  const labels = new SampleLabels([], defaultScrapeOptions, compileRelabel([]), () => {})
+  const cache =
+    kind === 'layout'
+      ? new LayoutScrape(labels, appender, rules)
+      : new KeyedScrape(labels, appender, { ...rules, schemaMax: 8, bucketLimit: 0, reading: plainReading, zeroAtStart: false })
+  const ingest = (lines: readonly string[]) => {
+    buffers.batch.begin(1)
+    const counts = { scraped: 0, kept: 0, added: 0, duplicates: 0, outOfBounds: 0 }
+    return cache.ingest(Buffer.from(`${lines.join('\n')}\n`), 'text', buffers, 1, counts)
+  }
+  const scrape = (lines: readonly string[]): string[] => {
+    finishSteps(ingest(lines))
+    void appender.append(buffers.batch.batch())
+    cache.releaseVanished()
+    return appender.batches.pop()!.map(({ series, value }) => `${series} ${value}`)
+  }
+  return { appender, cache, ingest, scrape }
+}
+
+// 256: changed lines in a step; 8,192: copied entries; 32,768: unchanged lines; 65,535: bytes that a line shares with the one before
+it.each([
+  ['layout', 257, 0],
+  ['layout', 8193, 0],
+  ['layout', 5, 66_000],
+  ['keyed', 257, 0],
+  ...(process.env['LONG'] === '1'
+    ? ([
+        ['layout', 8192, 0],
+        ['layout', 32_768, 0],
+        ['layout', 32_769, 0],
+        ['layout', 100_000, 0],
+        ['keyed', 10_000, 0],
+      ] as const)
+    : []),
+] as const)('%s: %i series with %i common bytes change', (kind, count, commonBytes) => {
+  const rng = seededRng(modelSeed + count)
+  const { appender, scrape } = target(kind)
+  let next = 0
+  const fresh = (length: number) => Array.from({ length }, () => `m{a="${'x'.repeat(commonBytes)}${next++}"}`)
+  const changes: ((series: string[]) => string[])[] = [
+    () => fresh(count),
+    (series) => series,
+    (series) => [...fresh(1), ...series.slice(1)],
+    (series) => [...series.slice(0, -1), ...fresh(1)],
+    (series) => series.toSpliced(rng.below(count), 17, ...fresh(17)),
+    (series) => [...series.slice(count >> 1), ...series.slice(0, count >> 1)],
+    (series) => series.filter(() => rng.chance(0.6)),
+  ]
+  let before: string[] = []
+  for (const change of changes) {
+    const now = change(before)
+    const lines = now.map((series) => `${series} ${rng.below(1000)}`)
+    const present = new Set(now)
+    const ended = before.filter((series) => !present.has(series)).map((series) => `${series} stale`)
+    expectSameLines(scrape(lines).sort(), [...lines, ...ended].sort())
+    expect(appender.open_.size).toBe(now.length)
+    before = now
+  }
+})
+
+it('a target that is removed in the last steps of a large scrape releases each series once', () => {
+  // The appender would give a handle that is released twice to two new series, whose samples would then be mixed
+  const lines = Array.from({ length: 8200 }, (_, i) => `m${i} 1`)
+  for (let steps = 1, isDone = false; !isDone; steps++) {
+    const { appender, cache, ingest, scrape } = target('layout')
+    scrape(lines)
+    const running = ingest([...lines.slice(0, -2), 'other 1'])
+    for (let i = 0; i < steps && !isDone; i++) isDone = running.next().done === true
+    running.return()
+    cache.releaseVanished()
+    cache.release()
+    expect(appender.open_.size).toBe(0)
+  }
+})
