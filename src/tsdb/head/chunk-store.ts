@@ -18,6 +18,8 @@ import { DecodedChunks } from './decoded-chunks.ts'
 
 const segmentBytesDefault = 1 << 20
 const unit = 16
+/** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
+export const chunkSpanMsMax = 0xffffffff
 
 interface Segment {
   readonly shard: number

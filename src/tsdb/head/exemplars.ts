@@ -7,6 +7,7 @@ type Entry = Readonly<{ series: number; exemplar: Exemplar }>
 export class ExemplarRing {
   #entries: (Entry | undefined)[]
   #next = 0
+  #size = 0
   /** Newest exemplar by series. */
   readonly #newest = new Map<number, Exemplar>()
   appended = 0
@@ -18,7 +19,7 @@ export class ExemplarRing {
   }
 
   get size(): number {
-    return Math.min(this.appended, this.#entries.length)
+    return this.#size
   }
 
   get capacity(): number {
@@ -57,7 +58,8 @@ export class ExemplarRing {
     }
     if (hasRepeatedName(exemplar.labels)) return true
     const replaced = this.#entries[this.#next]
-    if (replaced !== undefined && this.#newest.get(replaced.series) === replaced.exemplar) this.#newest.delete(replaced.series)
+    if (replaced === undefined) this.#size++
+    else if (this.#newest.get(replaced.series) === replaced.exemplar) this.#newest.delete(replaced.series)
     this.#entries[this.#next] = { series, exemplar }
     this.#newest.set(series, exemplar)
     this.#next = (this.#next + 1) % this.#entries.length
@@ -94,7 +96,9 @@ export class ExemplarRing {
   forget(series: ReadonlySet<number>): void {
     for (let i = 0; i < this.#entries.length; i++) {
       const entry = this.#entries[i]
-      if (entry !== undefined && series.has(entry.series)) this.#entries[i] = undefined
+      if (entry === undefined || !series.has(entry.series)) continue
+      this.#entries[i] = undefined
+      this.#size--
     }
     for (const one of series) this.#newest.delete(one)
   }
@@ -104,6 +108,7 @@ export class ExemplarRing {
     const entries = [...this.entries()].slice(-Math.max(0, capacity) || Infinity)
     this.#entries = new Array<Entry | undefined>(Math.max(0, capacity))
     this.#next = 0
+    this.#size = entries.length
     this.#newest.clear()
     if (capacity <= 0) return
     for (const entry of entries) {

@@ -20,7 +20,7 @@ import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/sta
 import { chunkEncoding } from '../chunks/decode.ts'
 import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
-import type { ChunkStore } from './chunk-store.ts'
+import { chunkSpanMsMax, type ChunkStore } from './chunk-store.ts'
 import { nextCapacity } from './columns.ts'
 import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'
@@ -94,6 +94,8 @@ export class Head {
   readonly arena = this.#open.arena
   /** Open histogram chunks, by series. */
   readonly #histograms = new Map<number, OpenHistogramChunk>()
+  /** Length of the aligned windows that no chunk leaves: that of blocks, or a fraction of it if a chunk cannot span so much time. */
+  readonly #windowMs: number
   readonly #pairScratch: number[] = []
   /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
   #labelBytes: Uint8Array = new Uint8Array(0)
@@ -105,6 +107,7 @@ export class Head {
     this.chunks = chunks
     this.outOfOrder = new OutOfOrder(chunks)
     this.options = options
+    this.#windowMs = options.chunkRangeMs / 2 ** Math.max(0, Math.ceil(Math.log2(options.chunkRangeMs / chunkSpanMsMax)))
   }
 
   // ---- series
@@ -198,7 +201,11 @@ export class Head {
     }
     if (!isWithinBounds || !(Math.abs(time) < chunkTimeMax)) return outcome.outOfBounds
     if (this.#histograms.size > 0 && this.#histograms.has(series)) this.closeChunk(series)
-    if (open > 0 && (open >= this.options.samplesPerChunk || this.#leavesWindow(this.firstTimes[series]!, time))) this.closeChunk(series)
+    if (
+      open > 0 &&
+      (open >= this.options.samplesPerChunk || this.#open.isFull(series) || this.#leavesWindow(this.firstTimes[series]!, time))
+    )
+      this.closeChunk(series)
     if (xor.counts[series] === 0) {
       this.firstTimes[series] = time
       this.marked[series] = 0
@@ -216,10 +223,10 @@ export class Head {
    * @returns the index of that sample, or `to`.
    */
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number): number {
-    const { samplesPerChunk, chunkRangeMs } = this.options
+    const { samplesPerChunk } = this.options
     const end = Math.min(to, from + samplesPerChunk - this.xor.counts[series]!)
     if (end <= from || this.xor.counts[series]! < 2) return from
-    const windowEndMs = (Math.floor(this.firstTimes[series]! / chunkRangeMs) + 1) * chunkRangeMs
+    const windowEndMs = (Math.floor(this.firstTimes[series]! / this.#windowMs) + 1) * this.#windowMs
     const next = this.#open.appendRun(series, times, bits, from, end, Math.min(windowEndMs, chunkTimeMax))
     if (next > from && times[next - 1]! > this.maxTime) this.maxTime = times[next - 1]!
     return next
@@ -227,10 +234,10 @@ export class Head {
 
   /** Does the same as `appendRun` for samples of one time and different series. @param seriesOf by ref: the series + 1, or 0. */
   appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number): number {
-    const { samplesPerChunk, chunkRangeMs } = this.options
+    const { samplesPerChunk } = this.options
     const time = samples.times[from]!
     if (!(time < chunkTimeMax)) return from
-    const windowStartMs = Math.floor(time / chunkRangeMs) * chunkRangeMs
+    const windowStartMs = Math.floor(time / this.#windowMs) * this.#windowMs
     const next = this.#open.appendAcross(seriesOf, samples, from, {
       firstTimes: this.firstTimes,
       samplesMax: samplesPerChunk,
@@ -249,7 +256,8 @@ export class Head {
     if (open !== undefined) for (const look of this.beforeHistogram) look(series, open)
     if (open === undefined) this.#histograms.set(series, OpenHistogramChunk.start(time, histogram, null))
     else if (
-      open.count >= this.options.samplesPerChunk ||
+      open.count >= Math.min(this.options.samplesPerChunk, histogramSamplesMax) ||
+      open.byteLength >= histogramBytesMax ||
       this.#leavesWindow(open.minTime, time) ||
       open.isFloat !== isFloatChunk(histogram)
     ) {
@@ -324,8 +332,7 @@ export class Head {
   }
 
   #leavesWindow(from: number, time: number): boolean {
-    const range = this.options.chunkRangeMs
-    return Math.floor(from / range) !== Math.floor(time / range)
+    return Math.floor(from / this.#windowMs) !== Math.floor(time / this.#windowMs)
   }
 
   // ---- collection
@@ -593,3 +600,7 @@ export class Head {
 
 /** Number of series handled between two pauses. */
 const seriesPerStep = 8192
+/** A histogram chunk counts its samples in 16 bits. */
+const histogramSamplesMax = 0xffff
+/** A larger histogram chunk is closed, long before it reaches the 16 MiB that the chunk store can record as its length. */
+const histogramBytesMax = 1 << 20

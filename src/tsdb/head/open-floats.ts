@@ -38,7 +38,12 @@ export class OpenFloats {
     this.#classes = lengthen(this.#classes, capacity)
   }
 
-  /** Appends the float at `index` of the columns. Starts a chunk if the series has none. */
+  /** Whether the largest range of the arena may have no room for another sample. Only chunks of some hundred samples get so large. */
+  isFull(series: number): boolean {
+    return this.xor.positions[series]! + xorSampleBytesMax * 8 > arenaBytesMax * 8
+  }
+
+  /** Appends the float at `index` of the columns. The chunk must not be full. Starts a chunk if the series has none. */
   append(series: number, times: Float64Array, bits: Uint32Array, index: number): void {
     const { xor } = this
     const n = xor.counts[series]!
@@ -72,6 +77,7 @@ export class OpenFloats {
       next = appendXorRun(this.xor, series, page, this.arena.offset(address), classBytes(sizeClass), times, bits, next, to, endMs)
       if (next >= 0) return next
       next = ~next
+      if (classBytes(sizeClass) === arenaBytesMax) return next
       this.#enlarge(series, sizeClass)
     }
   }

@@ -9,7 +9,7 @@ import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { copySample, encodeChunks } from '../chunks/encode.ts'
-import type { ChunkStore } from './chunk-store.ts'
+import { chunkSpanMsMax, type ChunkStore } from './chunk-store.ts'
 
 /** How many late samples Prometheus keeps open for a series. */
 const outOfOrderSamplesMax = 32
@@ -241,8 +241,12 @@ export class OutOfOrder {
   }
 
   #close(late: Late): void {
-    for (const { encoding, minTime, maxTime, bytes } of encodeChunks(late.open)) {
-      late.newest = this.#chunks.add(late.shard, encoding, bytes, minTime, maxTime, late.newest)
+    const { times, length } = late.open
+    // With a long out-of-order window, the samples may be further apart than one chunk can span
+    for (let from = 0, to = 0; from < length; from = to) {
+      while (to < length && times[to]! - times[from]! <= chunkSpanMsMax) to++
+      for (const { encoding, minTime, maxTime, bytes } of encodeChunks(late.open, from, to))
+        late.newest = this.#chunks.add(late.shard, encoding, bytes, minTime, maxTime, late.newest)
     }
     late.open.clear()
   }
