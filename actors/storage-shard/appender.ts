@@ -20,7 +20,8 @@ import { PendingAppend } from './pending-append.ts'
 import { giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
 import { readRefusals, unannounced } from './refusals.ts'
 import { counted } from './shard.ts'
-import { decodeWriteBatch, markClockCheck } from '../../protocols/bus/write-batch.ts'
+import { readAnnouncements } from '../../protocols/bus/announcements.ts'
+import { decodeWriteBatch, markClockCheck, WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 
 /** A log, or a wrapper that keeps records while the log is away. `kept`: the record is durable, and is appended to the log later. */
 export interface RecordLog {
@@ -92,7 +93,9 @@ export class LogAppender implements Appender {
     this.#options = options
     this.#sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
     this.#shardBits = 31 - Math.clz32(options.shards)
-    this.#outboxes = Array.from({ length: options.shards }, (_, shard) => newOutbox(shard, options.isSettled !== undefined))
+    this.#outboxes = Array.from({ length: options.shards }, (_, shard) =>
+      newOutbox(shard, options.isSettled !== undefined, options.recordBytesMax),
+    )
   }
 
   open(labels: Labels): SeriesHandle {
@@ -205,6 +208,7 @@ export class LogAppender implements Appender {
       const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
       this.#part(outbox, pending)
       outbox.builder.addExemplar({ ref: handle >>> this.#shardBits, ...exemplar })
+      if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
     }
   }
 
@@ -278,13 +282,15 @@ export class LogAppender implements Appender {
   }
 
   #seal(outbox: ShardOutbox): void {
+    // A record that `open` has filled is only a little over the limit
+    if (outbox.builder.announcementBytes > this.#sealBytes * 1.25) this.#sealAnnouncements(outbox)
     const last = outbox.parts.at(-1)
     if (last !== undefined) {
       last.to = outbox.builder.length
       last.histogramTo = outbox.histograms
     }
     const floats = outbox.builder.length
-    const released = outbox.builder.releasesNow ? outbox.released.splice(0) : []
+    const released = outbox.released.splice(0, outbox.builder.releaseCount)
     if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
     const nowMs = this.#options.clock.nowMs()
     const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs))
@@ -298,6 +304,23 @@ export class LogAppender implements Appender {
     outbox.isDue = false
     outbox.lateMs = 0
     outbox.histograms = 0
+  }
+
+  /** Moves the announcements to records of their own. Those carried over from several failed records may be too large for one record. */
+  #sealAnnouncements(outbox: ShardOutbox): void {
+    const part = new WriteBatchBuilder()
+    const sealPart = (): void => {
+      const sequence = ++outbox.sequence
+      outbox.open?.note({ sequence, announced: part.announced(), released: [] })
+      const bytes = part.encode(this.#options.clock.nowMs())
+      outbox.queue.push({ bytes, sequence, parts: [], floats: 0, released: [] })
+      this.#outstandingBytes += bytes.length
+    }
+    readAnnouncements(outbox.builder.takeAnnouncements(), (ref, labels, from, to, createdUs) => {
+      part.announce(ref, labels.subarray(from, to), createdUs)
+      if (part.byteLength > this.#sealBytes) sealPart()
+    })
+    if (!part.empty) sealPart()
   }
 
   #remember({ shard, sequence, builder, queue, sending }: ShardOutbox, open: OpenSeries, released: readonly number[]): void {

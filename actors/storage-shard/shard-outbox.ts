@@ -52,10 +52,11 @@ export interface ShardOutbox {
 }
 
 /** @param keepsSeries whether open series may have to be announced again. */
-export function newOutbox(shard: number, keepsSeries: boolean): ShardOutbox {
+export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = Infinity): ShardOutbox {
   return {
     shard,
-    builder: new WriteBatchBuilder(),
+    // Released refs have four bytes each, and may take a quarter of a record
+    builder: new WriteBatchBuilder(Math.floor(recordBytesMax / 16)),
     parts: [],
     owner: null,
     histograms: 0,

@@ -23,7 +23,7 @@ import type { SampleBatch } from '../../src/model/appender.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
-import { packed, unpacked, type BatchDeletion, type BatchExemplar, type BatchHistogram } from './batch-parts.ts'
+import { packed, unpacked, type Announcements, type BatchDeletion, type BatchExemplar, type BatchHistogram } from './batch-parts.ts'
 import { decodePlainBatch, isPlainBatch } from './write-batch-plain.ts'
 
 const magic = 0x32425750
@@ -34,6 +34,10 @@ const cutsStaleSeries = 4
 const announcementsAreDated = 8
 const isKept = 16
 const checksClock = 32
+/** Sizes in msgpack, which repeats the names of all fields: of a histogram without its lists, of a span, and of any other item without its texts. */
+const histogramBytes = 280
+const spanBytes = 25
+const itemBytes = 70
 
 /** Memory for the columns of one batch after the other. */
 export class BatchColumns {
@@ -118,15 +122,27 @@ export class WriteBatchBuilder {
   #exemplars: BatchExemplar[] = []
   #deletions: BatchDeletion[] = []
   #cutStaleSeries = false
-  /** Parts other than float samples: they count towards `empty` and the size. */
-  #others = 0
+  /** An upper estimate of the size of histograms, exemplars and requests. */
+  #otherBytes = 0
+  readonly #releasesMax: number
+
+  /** @param releasesMax refs that one record releases; further ones wait for the next record. */
+  constructor(releasesMax = Infinity) {
+    this.#releasesMax = releasesMax
+  }
 
   get empty(): boolean {
-    return this.length === 0 && this.#announcements.length === 0 && this.#released.length === 0 && this.#others === 0
+    return this.length === 0 && this.#announcements.length === 0 && this.#released.length === 0 && this.#otherBytes === 0
   }
   /** About the size of the record. */
   get byteLength(): number {
-    return headerBytes + this.length * 16 + this.#announcements.length + this.#released.length * 4 + this.#others * 200
+    return (
+      headerBytes +
+      this.length * 16 +
+      this.#announcements.length +
+      Math.min(this.#released.length, this.#releasesMax) * 4 +
+      this.#otherBytes
+    )
   }
   /** @param createdUs when the series was created, if it is new: orders series over all shards and nodes. */
   announce(ref: number, labelBytes: Uint8Array, createdUs = 0): void {
@@ -167,6 +183,10 @@ export class WriteBatchBuilder {
   get releasesNow(): boolean {
     return this.length === 0 && this.#histograms.length === 0
   }
+  /** Number of refs that the next record releases: the first of those that wait. */
+  get releaseCount(): number {
+    return this.releasesNow ? Math.min(this.#released.length, this.#releasesMax) : 0
+  }
   add(ref: number, timeMs: number, value: number): void {
     const i = this.length
     if (i === this.#refs.length) this.#grow()
@@ -197,33 +217,45 @@ export class WriteBatchBuilder {
   }
   addHistogram(sample: BatchHistogram): void {
     this.#histograms.push(sample)
-    this.#others += 1 + ((sample.histogram.positiveBuckets.length + sample.histogram.negativeBuckets.length) >> 4)
+    const { positiveBuckets, negativeBuckets, positiveSpans, negativeSpans, customBounds } = sample.histogram
+    const numbers = positiveBuckets.length + negativeBuckets.length + (customBounds?.length ?? 0)
+    this.#otherBytes += histogramBytes + numbers * 8 + (positiveSpans.length + negativeSpans.length) * spanBytes
   }
   addExemplar(exemplar: BatchExemplar): void {
     this.#exemplars.push(exemplar)
-    this.#others++
+    this.#otherBytes += itemBytes
+    // UTF-8 has at most three bytes for each UTF-16 code unit
+    for (const text of exemplar.labels) this.#otherBytes += 3 + text.length * 3
   }
   addDeletion(deletion: BatchDeletion): void {
     this.#deletions.push(deletion)
-    this.#others++
+    this.#otherBytes += itemBytes
   }
   /** Asks that series that have ended before this record be cut into blocks. */
   cutStaleSeries(): void {
     this.#cutStaleSeries = true
-    this.#others++
+    this.#otherBytes += itemBytes
   }
   /** The announcements made so far, in the form of a record's. */
   announced(): Uint8Array {
     return this.#announcements.written().slice()
   }
+  get announcementBytes(): number {
+    return this.#announcements.length
+  }
+  /** Removes the announcements made so far, and returns them. */
+  takeAnnouncements(): Announcements {
+    const bytes = this.announced()
+    this.#clearAnnouncements()
+    return { bytes, frontCoded: true, dated: true }
+  }
   /** Takes over the announcements and releases of a batch that was not stored: later samples need them. They go before those in this builder. */
   carryOver(failed: WriteBatch): void {
-    const later = this.#announcements.written().slice()
-    this.#clearAnnouncements()
+    const later = this.takeAnnouncements()
     const again = (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number): void =>
       this.announce(ref, bytes.subarray(from, to), createdUs)
     readAnnouncements(failed.announcements, again)
-    readAnnouncements({ bytes: later, frontCoded: true, dated: true }, again)
+    readAnnouncements(later, again)
     this.#released = Array.from(failed.released).concat(this.#released)
   }
   #grow(): void {
@@ -242,7 +274,7 @@ export class WriteBatchBuilder {
     if (this.#starts !== null) this.#starts = growTo(this.#starts, size)
   }
 
-  /** Returns the record in a new buffer, which the caller may transfer. The builder is empty afterwards. */
+  /** Returns the record in a new buffer, which the caller may transfer. The builder is empty afterwards, except for refs that later records release. */
   encode(appendedMs: number, outOfOrderWindowMs = 0): Uint8Array {
     const n = this.length
     packing.length = 0
@@ -257,7 +289,7 @@ export class WriteBatchBuilder {
     if (this.#starts !== null) packStarts(this.#starts, n, packing)
     const startBytes = packing.length - startsFrom
     const announcements = this.#announcements.length
-    const released = this.releasesNow ? this.#released.length : 0
+    const released = this.releaseCount
     const histograms = packed(this.#histograms)
     const exemplars = packed(this.#exemplars)
     const deletions = packed(this.#deletions)
@@ -300,9 +332,9 @@ export class WriteBatchBuilder {
     this.length = 0
     this.#starts = null
     this.#clearAnnouncements()
-    this.#others = 0
+    this.#otherBytes = 0
     this.#cutStaleSeries = false
-    if (released > 0) this.#released = []
+    if (released > 0) this.#released = this.#released.slice(released)
     if (this.#histograms.length > 0) this.#histograms = []
     if (this.#exemplars.length > 0) this.#exemplars = []
     if (this.#deletions.length > 0) this.#deletions = []
