@@ -1,5 +1,13 @@
 // The streams of a hive: made when they are first needed, with as many copies as the servers allow.
-import { DiscardPolicy, JetStreamApiError, RetentionPolicy, StorageType, type StreamConfig, type StreamState } from '@nats-io/jetstream'
+import {
+  DiscardPolicy,
+  JetStreamApiError,
+  RetentionPolicy,
+  StorageType,
+  type StreamConfig,
+  type StreamInfo,
+  type StreamState,
+} from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { isSilence, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
@@ -83,9 +91,10 @@ export class Streams {
         const { streams } = this.#link.manager
         const found = await orSilence(streams.info(name))
         if (found !== null && (found.cluster === undefined || (found.cluster.leader ?? '') !== '')) {
+          await this.#resize(found, wanted.max_bytes)
           if (found.config.num_replicas >= replicas) return
           // More replicas were configured since the stream was created.
-          await streams.update(name, { ...found.config, num_replicas: replicas })
+          await streams.update(name, { num_replicas: replicas })
           return logger.info({ stream: name, replicas, before: found.config.num_replicas }, 'A stream gets more copies')
         }
         if (clock.monotonicMs() - startMs > makeMsMax) throw why
@@ -124,6 +133,23 @@ export class Streams {
         )
       this.#link.fullStorage.noteRejection(messageOf(thrown))
       throw unavailable(`make the stream ${name}`, thrown)
+    }
+  }
+
+  /** Applies a size limit that has changed since the stream was created. If that fails, the stream keeps working with its old limit. */
+  async #resize({ config, state }: StreamInfo, bytesMax: number | undefined): Promise<void> {
+    if (bytesMax === undefined || bytesMax === config.max_bytes) return
+    const { logger } = this.#link.options
+    const fields = { stream: config.name, bytesMax, before: config.max_bytes }
+    // NATS deletes the oldest records beyond a new limit. The margin is for records that other nodes append meanwhile
+    const isLower = config.max_bytes <= 0 || bytesMax < config.max_bytes
+    if (isLower && state.bytes > bytesMax / 2)
+      return logger.warn(fields, 'A stream is too full for its new size limit: the next start tries again')
+    try {
+      await this.#link.manager.streams.update(config.name, { max_bytes: bytesMax })
+      logger.info(fields, 'A stream has a new size limit')
+    } catch (thrown) {
+      logger.warn({ ...fields, err: messageOf(thrown) }, 'Cannot change the size limit of a stream')
     }
   }
 

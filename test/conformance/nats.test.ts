@@ -82,6 +82,24 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
     return { log: node.log, trimDrops: true, reopen: async () => (await node.close(), (await natsNode(nats, hive)).log) }
   })
 
+  it('NATS: an existing stream gets a changed size limit, unless that would delete records', async () => {
+    const hive = newHive()
+    let sequence = 0
+    const appendWith = async (streamBytesMax: number | null) => {
+      const { log, link, close } = await natsNode(nats, hive, { streamBytesMax })
+      await log.append(1, new Uint8Array(90_000), { publisher: 1, sequence: ++sequence })
+      const { config, state } = await link.manager.streams.info(hiveNames(hive).logStream(1))
+      await close()
+      return [config.max_bytes, state.messages]
+    }
+    expect(await appendWith(null)).toEqual([-1, 1])
+    expect(await appendWith(1_000_000)).toEqual([1_000_000, 2])
+    expect(await appendWith(100_000)).toEqual([1_000_000, 3])
+    expect(await appendWith(2_000_000)).toEqual([2_000_000, 4])
+    // more than the server has
+    expect(await appendWith(2 ** 40)).toEqual([2_000_000, 5])
+  })
+
   it('NATS: a full stream refuses records until it is trimmed; a deleted one is made anew, and takes none in their places', async () => {
     const hive = newHive()
     const { log, link, close } = await natsNode(nats, hive, { streamBytesMax: 1_000_000 })
