@@ -21,7 +21,7 @@ serviceAccounts:
     annotations: {}
 
 rbac:
-  # Creates a ClusterRole with which Promhive can discover targets, and read the resources of prometheus-operator.
+  # Creates the roles with which Promhive can discover targets, and read the resources of prometheus-operator.
   create: true
 
 # Uses ServiceMonitors, PodMonitors, Probes, ScrapeConfigs and PrometheusRules, without an operator. Has no effect if their definitions are not installed.
@@ -30,8 +30,11 @@ monitors:
   # Label selectors, such as release=kube-prometheus-stack. Empty: all.
   selector: ''
   namespaceSelector: ''
-  # Namespaces of these resources. Empty: all.
+  # Namespaces of these resources and of dashboards. Promhive may read Secrets and ConfigMaps only there. Empty: all.
   namespaces: []
+  # Namespaces, besides that of the release, whose resources may name files of the pod, such as bearerTokenFile; ['*']: all. Their owners can read the
+  # pod's token. null: none, but all in an installation that began with chart 0.1.0.
+  fileNamespaces: null
   # namespace/name of a Prometheus resource whose selectors and limits apply instead.
   prometheus: ''
   # Lets Promhive read the Secrets and ConfigMaps that resources refer to. Otherwise, resources that refer to any are rejected.
@@ -48,7 +51,7 @@ server:
   retentionSize: ''
   # URL under which users reach the server.
   baseURL: ''
-  # More flags of `promhive serve`: `web.enable-admin-api`, or `name: value` under extraArgs.
+  # More flags of `promhive serve`: `web.enable-admin-api`, or `name: value` under extraArgs. They replace flags of the chart with the same name.
   extraFlags: [web.enable-lifecycle]
   extraArgs: {}
   env: []
@@ -95,7 +98,7 @@ server:
 
   podAnnotations: {}
   podLabels: {}
-  # Replaces the chart's defaults: user and group 1000, no privileges, a read-only file system.
+  # Replaces the chart's defaults: user and group 1000, no privileges, a read-only file system. `runAsUser: null` removes that default.
   securityContext: {}
   containerSecurityContext: {}
   priorityClassName: ''
@@ -201,7 +204,7 @@ scrapeConfigs:
         target_label: namespace
       - source_labels: [__meta_kubernetes_pod_name]
         target_label: pod
-# Further jobs as a list, as in prometheus.yml.
+# Further jobs as a list, as in prometheus.yml. A job named kubernetes-pods or kubernetes-service-endpoints replaces that of the chart.
 extraScrapeConfigs: []
 # Rule files by name: { groups: [...] } each.
 ruleFiles: {}
@@ -285,8 +288,21 @@ hive:
     replicaCount: 3
     image: { repository: nats, tag: 2-alpine }
     persistentVolume: { enabled: true, size: 10Gi, storageClass: '' }
+    # JetStream's max_file, such as 8Gi. Default: 80% of persistentVolume.size.
+    maxFile: ''
+    # Maximum size of each shard's log. Default: all logs together get half of maxFile; no limit on existing servers.
+    logSize: ''
     resources:
       requests: { cpu: 100m, memory: 128Mi }
+    podAnnotations: {}
+    podLabels: {}
+    securityContext: {}
+    containerSecurityContext: {}
+    priorityClassName: ''
+    nodeSelector: {}
+    tolerations: []
+    affinity: {}
+    topologySpreadConstraints: []
 
 alertmanager:
   enabled: true
@@ -310,13 +326,15 @@ alertmanager:
       - { source_matchers: [alertname = InfoInhibitor], target_matchers: [severity = info], equal: [namespace] }
   # Files of templates by name.
   templates: {}
-  # AlertmanagerConfigs of prometheus-operator. Requires rbac.create, which lets Alertmanager read all Secrets, because AlertmanagerConfigs may refer to any.
+  # AlertmanagerConfigs of prometheus-operator. Requires rbac.create, which lets Alertmanager read all Secrets in their namespaces.
   configs:
     enabled: true
     # Label selector, such as alertmanagerConfig=main. Empty: all.
     selector: ''
     # Namespaces to look in. Empty: all.
     namespaces: []
+    # As monitors.fileNamespaces, for fields such as botTokenFile.
+    fileNamespaces: null
     # Applies their routes to alerts of all namespaces, not only of their own.
     anyNamespace: false
   # More flags of `promhive alertmanager`, `name: value`.

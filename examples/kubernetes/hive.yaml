@@ -168,6 +168,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.2.0
+  annotations:
+    promhive.io/resource-files: restricted
 data:
   prometheus.yml: |
     alerting:
@@ -439,6 +441,7 @@ data:
     ping_interval: "10s"
     jetstream {
       store_dir: "/data"
+      max_file: 8589934592
       sync_interval: always
     }
     cluster {
@@ -3367,11 +3370,11 @@ rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
     verbs: [list, watch]
-  # what they name
+  # those that AlertmanagerConfigs refer to
   - apiGroups: ['']
     resources: [secrets, configmaps]
     verbs: [list, watch]
-  # a wrong one gets an event
+  # a rejected resource gets an event
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
@@ -3451,7 +3454,7 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [get, list, watch]
-  # who made a pod, where a job attaches that
+  # the owners of pods, for attach_metadata
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get, list, watch]
@@ -3467,11 +3470,11 @@ rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [servicemonitors, podmonitors, probes, scrapeconfigs, prometheusrules, prometheuses]
     verbs: [get, list, watch]
-  # what became of each stands in its status
+  # the status says whether a resource is used
   - apiGroups: [monitoring.coreos.com]
     resources: [servicemonitors/status, podmonitors/status, probes/status, scrapeconfigs/status, prometheusrules/status]
     verbs: [patch]
-  # a wrong resource gets an event
+  # a rejected resource gets an event
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
@@ -3523,23 +3526,15 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.2.0
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: monitoring-promhive
-subjects:
-  - kind: ServiceAccount
-    name: promhive
-    namespace: monitoring
-
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
+subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 ---
 # Source: promhive/templates/rbac.yaml
-# A pod that ends asks whether it was scaled away.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: promhive
-  namespace: monitoring
+  namespace: "monitoring"
   labels: 
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
@@ -3548,17 +3543,14 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.2.0
 rules:
-  - apiGroups: [apps]
-    resources: [statefulsets]
-    resourceNames: [promhive]
-    verbs: [get]
+  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [promhive], verbs: [get] }
 ---
 # Source: promhive/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: promhive
-  namespace: monitoring
+  namespace: "monitoring"
   labels: 
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
@@ -3566,14 +3558,9 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.2.0
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: Role
-  name: promhive
-subjects:
-  - kind: ServiceAccount
-    name: promhive
-    namespace: monitoring
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: promhive }
+subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
+
 ---
 # Source: promhive/templates/alertmanager.yaml
 apiVersion: v1
@@ -3912,11 +3899,12 @@ spec:
               drop:
               - ALL
             readOnlyRootFilesystem: true
-          args:
+          args: 
             - alertmanager
             - --config.file=/etc/alertmanager/config/alertmanager.yml
             - --storage.path=/data
             - --kubernetes.configs
+            - --kubernetes.configs.file-namespaces=monitoring
             - --cluster.listen-address=0.0.0.0:9094
             - --cluster.advertise-address=$(POD_IP):9094
             - --cluster.peer=promhive-alertmanager-0.promhive-alertmanager-peers:9094
@@ -3995,8 +3983,12 @@ spec:
         app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.2.0
+      annotations:
+        # NATS reads its configuration only at the start, so a new limit must restart the pods
+        promhive.io/max-file: "8589934592"
     spec:
       automountServiceAccountToken: false
+      
       securityContext: 
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
@@ -4005,6 +3997,17 @@ spec:
         runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
+      affinity: 
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: 
+                    app.kubernetes.io/name: promhive
+                    app.kubernetes.io/instance: promhive
+                    app.kubernetes.io/component: nats
       containers:
         - name: nats
           image: nats:2-alpine
@@ -4043,17 +4046,6 @@ spec:
       volumes:
         - name: config
           configMap: { name: promhive-nats }
-      affinity: 
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: 
-                    app.kubernetes.io/name: promhive
-                    app.kubernetes.io/instance: promhive
-                    app.kubernetes.io/component: nats
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -4129,13 +4121,14 @@ spec:
               drop:
               - ALL
             readOnlyRootFilesystem: true
-          args:
+          args: 
             - serve
             - --config.file=/etc/promhive/prometheus.yml
             - --config.auto-reload
             - --storage.tsdb.path=/data
             - --storage.tsdb.retention.time=15d
             - --kubernetes.monitors
+            - --kubernetes.monitors.file-namespaces=monitoring
             - --kubernetes.dashboards=grafana_dashboard
             - --cluster.nats=nats://promhive-nats-0.promhive-nats:4222,nats://promhive-nats-1.promhive-nats:4222,nats://promhive-nats-2.promhive-nats:4222
             - --cluster.hive=promhive
@@ -4143,7 +4136,7 @@ spec:
             - --cluster.address=http://$(POD_NAME).promhive-nodes:9090
             - --cluster.copies=2
             - --cluster.stateful-set=promhive
-            # the kubelet knows no password
+            - --cluster.nats-log-size=268435456B
             - --web.open-probes
             - --web.enable-lifecycle
           env:

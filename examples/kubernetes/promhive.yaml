@@ -104,6 +104,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.2.0
+  annotations:
+    promhive.io/resource-files: restricted
 data:
   prometheus.yml: |
     alerting:
@@ -3273,11 +3275,11 @@ rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
     verbs: [list, watch]
-  # what they name
+  # those that AlertmanagerConfigs refer to
   - apiGroups: ['']
     resources: [secrets, configmaps]
     verbs: [list, watch]
-  # a wrong one gets an event
+  # a rejected resource gets an event
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
@@ -3357,7 +3359,7 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [get, list, watch]
-  # who made a pod, where a job attaches that
+  # the owners of pods, for attach_metadata
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get, list, watch]
@@ -3373,11 +3375,11 @@ rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [servicemonitors, podmonitors, probes, scrapeconfigs, prometheusrules, prometheuses]
     verbs: [get, list, watch]
-  # what became of each stands in its status
+  # the status says whether a resource is used
   - apiGroups: [monitoring.coreos.com]
     resources: [servicemonitors/status, podmonitors/status, probes/status, scrapeconfigs/status, prometheusrules/status]
     verbs: [patch]
-  # a wrong resource gets an event
+  # a rejected resource gets an event
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
@@ -3429,14 +3431,8 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.2.0
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: monitoring-promhive
-subjects:
-  - kind: ServiceAccount
-    name: promhive
-    namespace: monitoring
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
+subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -3752,11 +3748,12 @@ spec:
               drop:
               - ALL
             readOnlyRootFilesystem: true
-          args:
+          args: 
             - alertmanager
             - --config.file=/etc/alertmanager/config/alertmanager.yml
             - --storage.path=/data
             - --kubernetes.configs
+            - --kubernetes.configs.file-namespaces=monitoring
             - --cluster.listen-address=
           env:
             - name: POD_IP
@@ -3865,15 +3862,15 @@ spec:
               drop:
               - ALL
             readOnlyRootFilesystem: true
-          args:
+          args: 
             - serve
             - --config.file=/etc/promhive/prometheus.yml
             - --config.auto-reload
             - --storage.tsdb.path=/data
             - --storage.tsdb.retention.time=15d
             - --kubernetes.monitors
+            - --kubernetes.monitors.file-namespaces=monitoring
             - --kubernetes.dashboards=grafana_dashboard
-            # the kubelet knows no password
             - --web.open-probes
             - --web.enable-lifecycle
           env:

@@ -12,14 +12,13 @@ import { parseServeFlags, unsupportedFlags } from '../../src/config/serve-flags.
 import { labelPairs, labelsFrom } from '../../src/model/labels.ts'
 import { compileRelabel } from '../../src/relabel/relabel.ts'
 import { actedOnFlags } from '../../src/server/prometheus/settings.ts'
+import { chartDirectory as chart, helm } from '../support/helm.ts'
 import { KubernetesApi } from '../support/kubernetes-api.ts'
 import { serveKubernetes } from '../support/kubernetes-http.ts'
 import { natsMissing, startNats } from '../support/nats-server.ts'
 import { missingPrograms, until } from '../support/processes.ts'
 import { root, ServerHome } from '../support/server.ts'
 
-const helm = process.env['HELM'] ?? 'helm'
-const chart = join(root, 'charts/promhive')
 const exporter = join(root, 'examples/redis-exporter')
 const directory = mkdtempSync(join(tmpdir(), 'promhive-chart-'))
 afterAll(() => rmSync(directory, { recursive: true }))

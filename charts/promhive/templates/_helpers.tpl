@@ -98,14 +98,21 @@ spec:
       storage: {{ .volume.size | quote }}
 {{- end -}}
 
-{{/* Of every container; what the values say counts more. */}}
-{{- define "promhive.containerSecurity" -}}
-{{- $own := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
-{{- toYaml (mergeOverwrite $own (default dict .containerSecurityContext)) -}}
+{{/* A security context: (list $defaults $values). A null removes a default, such as runAsUser where the cluster assigns users. */}}
+{{- define "promhive.securityContext" -}}
+{{- $values := default dict (last .) -}}
+{{- $context := mergeOverwrite (first .) (deepCopy $values) -}}
+{{- range $key, $value := $values -}}
+{{- if kindIs "invalid" $value -}}
+{{- $_ := unset $context $key -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $context -}}
 {{- end -}}
 
-{{- define "promhive.podSecurity" -}}
-{{- toYaml (dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault")) -}}
+{{- define "promhive.containerSecurity" -}}
+{{- $own := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- include "promhive.securityContext" (list $own .containerSecurityContext) -}}
 {{- end -}}
 
 {{/* What pods of all kinds have: (dict "root" $ "component" "server" "values" .Values.server "user" 1000). Those that keep data run as user 1000. */}}
@@ -121,7 +128,7 @@ priorityClassName: {{ . }}
 {{- $_ := set $security "fsGroup" 1000 }}
 {{- $_ := set $security "fsGroupChangePolicy" "OnRootMismatch" }}
 {{- end }}
-securityContext: {{ toYaml (mergeOverwrite $security (default dict .values.securityContext)) | nindent 2 }}
+securityContext: {{ include "promhive.securityContext" (list $security .values.securityContext) | nindent 2 }}
 {{- with .values.extraInitContainers }}
 initContainers: {{ toYaml . | nindent 2 }}
 {{- end }}
@@ -139,15 +146,6 @@ affinity: {{ include "promhive.apart" . | nindent 2 }}
 {{- with .values.topologySpreadConstraints }}
 topologySpreadConstraints: {{ toYaml . | nindent 2 }}
 {{- end }}
-{{- end -}}
-
-{{/* A flag of the program: (dict "flag" "log.level" "value" "debug"). Those that are on or off have no value. */}}
-{{- define "promhive.flag" -}}
-{{- if kindIs "bool" .value -}}
---{{ if not .value }}no-{{ end }}{{ .flag }}
-{{- else -}}
-{{ printf "--%s=%v" .flag .value | quote }}
-{{- end -}}
 {{- end -}}
 
 {{/* Containers beside the program. */}}
@@ -204,23 +202,25 @@ podAntiAffinity:
           matchLabels: {{ include "promhive.selectorLabels" . | nindent 12 }}
 {{- end -}}
 
-{{- define "promhive.check" -}}
-{{- if not .Values.grafana -}}
-{{- fail "these are the values of an older chart alone: upgrade with --reset-then-reuse-values in place of --reuse-values" -}}
-{{- end -}}
-{{- if and (gt (int .Values.server.replicaCount) 1) (not .Values.hive.enabled) -}}
-{{- fail "server.replicaCount is more than 1: several nodes need hive.enabled" -}}
-{{- end -}}
-{{- if and .Values.monitors.prometheus (or .Values.monitors.selector .Values.monitors.namespaceSelector) -}}
-{{- fail "monitors.prometheus names a resource that has selectors: leave monitors.selector and monitors.namespaceSelector empty" -}}
+{{/* JetStream's max_file in bytes. The rest of the volume is for its Raft logs, which the limit does not count. Takes .Values.hive.nats. */}}
+{{- define "promhive.natsMaxFile" -}}
+{{- if .maxFile -}}
+{{- include "promhive.bytes" .maxFile -}}
+{{- else -}}
+{{- div (mul (include "promhive.bytes" .persistentVolume.size) 4) 5 -}}
 {{- end -}}
 {{- end -}}
 
-{{/* A path of the web server behind the path of its external URL. */}}
-{{- define "promhive.path" -}}
-{{- $prefix := "" -}}
-{{- if .url -}}
-{{- $prefix = (urlParse .url).path | trimSuffix "/" -}}
+{{/*
+--cluster.nats-log-size in bytes; empty if the size of NATS is unknown. The logs of all shards together get half of max_file, so that NATS can still store
+changes of the hive when they are full.
+*/}}
+{{- define "promhive.natsLogSize" -}}
+{{- if .Values.hive.nats.logSize -}}
+{{- include "promhive.bytes" .Values.hive.nats.logSize -}}
+{{- else if not .Values.hive.nats.urls -}}
+{{- $given := fromJson (include "promhive.userFlags" .Values.server) -}}
+{{- $shards := max 16 (get $given "cluster.shards") (get $given "storage.shards") -}}
+{{- div (include "promhive.natsMaxFile" .Values.hive.nats) (mul 2 $shards) -}}
 {{- end -}}
-{{ $prefix }}{{ .path }}
 {{- end -}}

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- if .Values.alertmanager.enabled }}
 {{- $name := printf "%s-alertmanager" (include "promhive.fullname" .) }}
 {{- $part := dict "root" . "component" "alertmanager" }}
@@ -15,6 +16,31 @@
 {{- if .templates }}
 {{- $config = merge (dict "templates" (list "/etc/alertmanager/config/*.tmpl")) $config }}
 {{- end }}
+{{- $prefix := include "promhive.routePrefix" . }}
+{{- $flags := list "config.file=/etc/alertmanager/config/alertmanager.yml" "storage.path=/data" }}
+{{- with .baseURL }}
+{{- $flags = append $flags (print "web.external-url=" .) }}
+{{- end }}
+{{- if $follows }}
+{{- $flags = append $flags "kubernetes.configs" }}
+{{- $files := include "promhive.fileNamespaces" (dict "root" $ "values" .configs) }}
+{{- range $flag, $value := dict "selector" .configs.selector "namespaces" (join "," .configs.namespaces) "file-namespaces" $files }}
+{{- if $value }}
+{{- $flags = append $flags (printf "kubernetes.configs.%s=%s" $flag $value) }}
+{{- end }}
+{{- end }}
+{{- if .configs.anyNamespace }}
+{{- $flags = append $flags "kubernetes.configs.any-namespace" }}
+{{- end }}
+{{- end }}
+{{- if $peers }}
+{{- $flags = concat $flags (list "cluster.listen-address=0.0.0.0:9094" "cluster.advertise-address=$(POD_IP):9094") }}
+{{- range $i := until (int .replicaCount) }}
+{{- $flags = append $flags (printf "cluster.peer=%s-%d.%s-peers:9094" $name $i $name) }}
+{{- end }}
+{{- else }}
+{{- $flags = append $flags "cluster.listen-address=" }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -25,8 +51,7 @@ stringData:
   alertmanager.yml: |
     {{- toYaml $config | nindent 4 }}
   {{- range $file, $text := .templates }}
-  {{ trimSuffix ".tmpl" $file }}.tmpl: |
-    {{- $text | nindent 4 }}
+  {{ trimSuffix ".tmpl" $file }}.tmpl: {{ toJson $text }}
   {{- end }}
 ---
 apiVersion: v1
@@ -100,37 +125,7 @@ spec:
           image: {{ include "promhive.image" $ }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           securityContext: {{ include "promhive.containerSecurity" . | nindent 12 }}
-          args:
-            - alertmanager
-            - --config.file=/etc/alertmanager/config/alertmanager.yml
-            - --storage.path=/data
-            {{- with .baseURL }}
-            - --web.external-url={{ . }}
-            {{- end }}
-            {{- if $follows }}
-            - --kubernetes.configs
-            {{- with .configs.selector }}
-            - {{ printf "--kubernetes.configs.selector=%s" . | quote }}
-            {{- end }}
-            {{- with .configs.namespaces }}
-            - --kubernetes.configs.namespaces={{ join "," . }}
-            {{- end }}
-            {{- if .configs.anyNamespace }}
-            - --kubernetes.configs.any-namespace
-            {{- end }}
-            {{- end }}
-            {{- range $flag, $value := .extraArgs }}
-            - {{ include "promhive.flag" (dict "flag" $flag "value" $value) }}
-            {{- end }}
-            {{- if $peers }}
-            - --cluster.listen-address=0.0.0.0:9094
-            - --cluster.advertise-address=$(POD_IP):9094
-            {{- range $i := until (int .replicaCount) }}
-            - --cluster.peer={{ $name }}-{{ $i }}.{{ $name }}-peers:9094
-            {{- end }}
-            {{- else }}
-            - --cluster.listen-address=
-            {{- end }}
+          args: {{ include "promhive.args" (dict "command" "alertmanager" "flags" $flags "values" .) | nindent 12 }}
           env:
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
@@ -142,12 +137,12 @@ spec:
             - { name: peers-tcp, containerPort: 9094 }
             - { name: peers-udp, containerPort: 9094, protocol: UDP }
           livenessProbe:
-            httpGet: { path: {{ include "promhive.path" (dict "url" .baseURL "path" "/-/healthy") }}, port: http }
+            httpGet: { path: {{ $prefix }}/-/healthy, port: http }
             initialDelaySeconds: 10
             periodSeconds: 15
             timeoutSeconds: 5
           readinessProbe:
-            httpGet: { path: {{ include "promhive.path" (dict "url" .baseURL "path" "/-/ready") }}, port: http }
+            httpGet: { path: {{ $prefix }}/-/ready, port: http }
             periodSeconds: 5
           resources: {{ toYaml .resources | nindent 12 }}
           volumeMounts:
@@ -172,7 +167,6 @@ spec:
     {{- include "promhive.claims" (dict "root" $ "set" $name "volume" .persistence) | nindent 4 }}
   {{- end }}
 {{- if $follows }}
-{{- $cluster := printf "%s-%s" $.Release.Namespace $name }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -180,32 +174,8 @@ metadata:
   name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
   labels: {{ include "promhive.labels" $part | nindent 4 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: {{ $cluster }}
-  labels: {{ include "promhive.labels" $part | nindent 4 }}
-rules:
-  - apiGroups: [monitoring.coreos.com]
-    resources: [alertmanagerconfigs]
-    verbs: [list, watch]
-  # what they name
-  - apiGroups: ['']
-    resources: [secrets, configmaps]
-    verbs: [list, watch]
-  # a wrong one gets an event
-  - apiGroups: [events.k8s.io]
-    resources: [events]
-    verbs: [create]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: {{ $cluster }}
-  labels: {{ include "promhive.labels" $part | nindent 4 }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $cluster }} }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ $.Release.Namespace }} }]
+{{- $grant := dict "name" (printf "%s-%s" $.Release.Namespace $name) "account" $name "namespaces" .configs.namespaces "rules" (include "promhive.alertmanagerRules" .) }}
+{{- include "promhive.grant" (merge $grant $part) }}
 {{- end }}
 {{- end }}
 {{- end }}

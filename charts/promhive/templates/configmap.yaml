@@ -1,4 +1,4 @@
-{{- include "promhive.check" . }}
+{{- include "promhive.values" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $jobs := list }}
 {{- $own := dict "job_name" "promhive"
@@ -8,8 +8,8 @@
     (dict "source_labels" (list "__meta_kubernetes_namespace") "target_label" "namespace")
     (dict "source_labels" (list "__meta_kubernetes_pod_name") "target_label" "pod")
     (dict "source_labels" (list "__meta_kubernetes_pod_label_app_kubernetes_io_component") "target_label" "component")) }}
-{{- range $component, $url := dict "server" .Values.server.baseURL "alertmanager" .Values.alertmanager.baseURL }}
-{{- $path := include "promhive.path" (dict "url" $url "path" "/metrics") }}
+{{- range $component := list "alertmanager" "server" }}
+{{- $path := print (include "promhive.routePrefix" (get $.Values $component)) "/metrics" }}
 {{- if ne $path "/metrics" }}
 {{- $_ := set $own "relabel_configs" (append $own.relabel_configs (dict "source_labels" (list "component") "regex" $component "target_label" "__metrics_path__" "replacement" $path)) }}
 {{- end }}
@@ -56,7 +56,26 @@
 {{- $jobs = append $jobs (merge (dict "job_name" $job) $config) }}
 {{- end }}
 {{- end }}
-{{- $jobs = concat $jobs .Values.extraScrapeConfigs }}
+{{- /*
+Job names must be unique. The user's job replaces one for annotations, which would scrape the same targets again. Other jobs are needed by rules and
+dashboards, so they get another name and keep their label `job`.
+*/}}
+{{- $extra := default list .Values.extraScrapeConfigs }}
+{{- $taken := dict }}
+{{- range $extra }}
+{{- $_ := set $taken (toString .job_name) true }}
+{{- end }}
+{{- $kept := list }}
+{{- range $job := reverse $jobs }}
+{{- if not (hasKey $taken $job.job_name) }}
+{{- $_ := set $taken $job.job_name true }}
+{{- $kept = prepend $kept $job }}
+{{- else if not (has $job.job_name (list "kubernetes-pods" "kubernetes-service-endpoints")) }}
+{{- $rules := prepend (default list $job.relabel_configs) (dict "target_label" "job" "replacement" $job.job_name) }}
+{{- $kept = prepend $kept (merge (dict "job_name" (print "chart/" $job.job_name) "relabel_configs" $rules) $job) }}
+{{- end }}
+{{- end }}
+{{- $jobs = concat $kept $extra }}
 {{- $config := dict "global" .Values.server.global "scrape_configs" $jobs }}
 {{- $rules := list }}
 {{- if .Values.defaultRules.create }}
@@ -71,7 +90,7 @@
 {{- $peers = append $peers (printf "%s-alertmanager-%d.%s-alertmanager-peers:9093" $name $i $name) }}
 {{- end }}
 {{- $to := dict "static_configs" (list (dict "targets" $peers)) }}
-{{- with include "promhive.path" (dict "url" .Values.alertmanager.baseURL "path" "") }}
+{{- with include "promhive.routePrefix" .Values.alertmanager }}
 {{- $_ := set $to "path_prefix" . }}
 {{- end }}
 {{- $_ := set $config "alerting" (dict "alertmanagers" (list $to)) }}
@@ -86,6 +105,10 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   labels: {{ include "promhive.labels" (dict "root" . "component" "server") | nindent 4 }}
+  {{- if not (include "promhive.hasOpenFiles" .) }}
+  annotations:
+    promhive.io/resource-files: restricted
+  {{- end }}
 data:
   prometheus.yml: |
     {{- toYaml $config | nindent 4 }}

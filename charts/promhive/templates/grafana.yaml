@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $labels := include "promhive.labels" (dict "root" . "component" "dashboards") }}
 {{- with .Values.grafana.dashboards }}
@@ -40,14 +41,14 @@ data:
         type: prometheus
         access: proxy
         isDefault: {{ .isDefault }}
-        url: {{ lower $.Values.server.probeScheme }}://{{ $name }}.{{ $.Release.Namespace }}:{{ $.Values.server.service.servicePort }}{{ include "promhive.path" (dict "url" $.Values.server.baseURL "path" "/") }}
+        url: {{ lower $.Values.server.probeScheme }}://{{ $name }}.{{ $.Release.Namespace }}:{{ $.Values.server.service.servicePort }}{{ include "promhive.routePrefix" $.Values.server }}/
         jsonData: { httpMethod: POST, timeInterval: {{ default "1m" $.Values.server.global.scrape_interval }} }
       {{- if $.Values.alertmanager.enabled }}
       - name: {{ .name }} Alertmanager
         uid: {{ .uid }}-alertmanager
         type: alertmanager
         access: proxy
-        url: http://{{ $name }}-alertmanager.{{ $.Release.Namespace }}:9093{{ include "promhive.path" (dict "url" $.Values.alertmanager.baseURL "path" "/") }}
+        url: http://{{ $name }}-alertmanager.{{ $.Release.Namespace }}:9093{{ include "promhive.routePrefix" $.Values.alertmanager }}/
         jsonData: { implementation: prometheus, handleGrafanaManagedAlerts: false }
       {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $parts := list (dict "component" "server" "name" $name "ingress" .Values.server.ingress) }}
 {{- if .Values.alertmanager.enabled }}

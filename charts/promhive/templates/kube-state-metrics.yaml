@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- $name := printf "%s-kube-state-metrics" (include "promhive.fullname" .) }}
 {{- $cluster := printf "%s-%s" .Release.Namespace $name }}
 {{- $part := dict "root" . "component" "kube-state-metrics" }}

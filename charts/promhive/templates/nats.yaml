@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- if and .Values.hive.enabled (not .Values.hive.nats.urls) }}
 {{- $name := printf "%s-nats" (include "promhive.fullname" .) }}
 {{- $part := dict "root" . "component" "nats" }}
@@ -20,6 +21,7 @@ data:
     ping_interval: "10s"
     jetstream {
       store_dir: "/data"
+      max_file: {{ include "promhive.natsMaxFile" . }}
       sync_interval: always
     }
     {{- if gt (int .replicaCount) 1 }}
@@ -59,14 +61,23 @@ spec:
   template:
     metadata:
       labels: {{ include "promhive.labels" $part | nindent 8 }}
+        {{- with .podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      annotations:
+        {{- with .podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        # NATS reads its configuration only at the start, so a new limit must restart the pods
+        promhive.io/max-file: {{ include "promhive.natsMaxFile" . | quote }}
     spec:
       automountServiceAccountToken: false
-      securityContext: {{ include "promhive.podSecurity" $ | nindent 8 }}
+      {{- include "promhive.pod" (merge (dict "values" . "user" 1000) $part) | nindent 6 }}
       containers:
         - name: nats
           image: {{ .image.repository }}:{{ .image.tag }}
           args: [--config=/etc/nats/nats.conf]
-          securityContext: {{ include "promhive.containerSecurity" $ | nindent 12 }}
+          securityContext: {{ include "promhive.containerSecurity" . | nindent 12 }}
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -96,7 +107,6 @@ spec:
         - name: data
           emptyDir: {}
         {{- end }}
-      affinity: {{ include "promhive.apart" $part | nindent 8 }}
   {{- if .persistentVolume.enabled }}
   volumeClaimTemplates:
     {{- include "promhive.claims" (dict "root" $ "set" $name "volume" .persistentVolume) | nindent 4 }}

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- /* Who may reach the pods: the parts of this release each other, and networkPolicy.from the web servers. */ -}}
 {{- if .Values.networkPolicy.enabled }}
 {{- $name := include "promhive.fullname" . }}

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- $part := dict "root" . "component" "node-exporter" }}
 {{- with index .Values "prometheus-node-exporter" }}
 {{- if .enabled }}

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- if and .Values.server.podDisruptionBudget.enabled (gt (int .Values.server.replicaCount) 1) }}
 apiVersion: policy/v1

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- if .Values.defaultRules.create }}
 {{- $values := .Values.defaultRules }}
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $part := dict "root" . "component" "server" }}
 {{- with .Values.server.service }}

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- if .Values.serviceAccounts.server.create }}
 apiVersion: v1
 kind: ServiceAccount

@@ -1,3 +1,4 @@
+{{- include "promhive.values" . -}}
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -14,9 +15,18 @@ spec:
       app.kubernetes.io/name: {{ include "promhive.name" . }}
       app.kubernetes.io/instance: {{ .Release.Name }}
   endpoints:
+    {{- range $component := compact (list "server" (ternary "alertmanager" "" .Values.alertmanager.enabled)) }}
+    {{- $values := get $.Values $component }}
     - port: http
-      path: {{ include "promhive.path" (dict "url" .Values.server.baseURL "path" "/metrics") }}
-      {{- with .Values.serviceMonitor.interval }}
+      path: {{ include "promhive.routePrefix" $values }}/metrics
+      {{- if eq (toString $values.probeScheme) "HTTPS" }}
+      scheme: https
+      tlsConfig: { insecureSkipVerify: true }
+      {{- end }}
+      {{- with $.Values.serviceMonitor.interval }}
       interval: {{ . }}
       {{- end }}
+      relabelings:
+        - { sourceLabels: [__meta_kubernetes_service_label_app_kubernetes_io_component], regex: {{ $component }}, action: keep }
+    {{- end }}
 {{- end }}

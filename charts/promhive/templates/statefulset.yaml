@@ -1,6 +1,46 @@
+{{- include "promhive.values" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $part := dict "root" . "component" "server" }}
 {{- with .Values.server }}
+{{- $prefix := include "promhive.routePrefix" . }}
+{{- $flags := list "config.file=/etc/promhive/prometheus.yml" "config.auto-reload" "storage.tsdb.path=/data" (print "storage.tsdb.retention.time=" .retention) }}
+{{- with .retentionSize }}
+{{- $flags = append $flags (print "storage.tsdb.retention.size=" .) }}
+{{- end }}
+{{- with .baseURL }}
+{{- $flags = append $flags (print "web.external-url=" .) }}
+{{- end }}
+{{- with $.Values.monitors }}
+{{- if .enabled }}
+{{- $flags = append $flags "kubernetes.monitors" }}
+{{- $files := include "promhive.fileNamespaces" (dict "root" $ "values" .) }}
+{{- range $flag, $value := dict "selector" .selector "namespace-selector" .namespaceSelector "namespaces" (join "," .namespaces) "prometheus" .prometheus "file-namespaces" $files }}
+{{- if $value }}
+{{- $flags = append $flags (printf "kubernetes.monitors.%s=%s" $flag $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if $.Values.rbac.create }}
+{{- $flags = append $flags (print "kubernetes.dashboards=" $.Values.grafana.dashboards.label) }}
+{{- end }}
+{{- if $.Values.hive.enabled }}
+{{- $flags = concat $flags (list
+  (print "cluster.nats=" (include "promhive.nats" $))
+  (print "cluster.hive=" $.Values.hive.name)
+  "cluster.name=$(POD_NAME)"
+  (printf "cluster.address=%s://$(POD_NAME).%s-nodes:9090%s" (lower .probeScheme) $name $prefix)
+  (print "cluster.copies=" $.Values.hive.copies)
+  (print "cluster.stateful-set=" $name)) }}
+{{- with include "promhive.natsLogSize" $ }}
+{{- $flags = append $flags (printf "cluster.nats-log-size=%sB" .) }}
+{{- end }}
+{{- if $.Values.hive.nats.credentialsSecret }}
+{{- $flags = append $flags "cluster.nats-credentials=/etc/nats/credentials" }}
+{{- end }}
+{{- end }}
+{{- /* the kubelet knows no password */}}
+{{- $flags = append $flags "web.open-probes" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -31,57 +71,7 @@ spec:
           image: {{ include "promhive.image" $ }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           securityContext: {{ include "promhive.containerSecurity" . | nindent 12 }}
-          args:
-            - serve
-            - --config.file=/etc/promhive/prometheus.yml
-            - --config.auto-reload
-            - --storage.tsdb.path=/data
-            - --storage.tsdb.retention.time={{ .retention }}
-            {{- with .retentionSize }}
-            - --storage.tsdb.retention.size={{ . }}
-            {{- end }}
-            {{- with .baseURL }}
-            - --web.external-url={{ . }}
-            {{- end }}
-            {{- with $.Values.monitors }}
-            {{- if .enabled }}
-            - --kubernetes.monitors
-            {{- with .selector }}
-            - {{ printf "--kubernetes.monitors.selector=%s" . | quote }}
-            {{- end }}
-            {{- with .namespaceSelector }}
-            - {{ printf "--kubernetes.monitors.namespace-selector=%s" . | quote }}
-            {{- end }}
-            {{- with .namespaces }}
-            - --kubernetes.monitors.namespaces={{ join "," . }}
-            {{- end }}
-            {{- with .prometheus }}
-            - --kubernetes.monitors.prometheus={{ . }}
-            {{- end }}
-            {{- end }}
-            {{- end }}
-            {{- if $.Values.rbac.create }}
-            - --kubernetes.dashboards={{ $.Values.grafana.dashboards.label }}
-            {{- end }}
-            {{- if $.Values.hive.enabled }}
-            - --cluster.nats={{ include "promhive.nats" $ }}
-            - --cluster.hive={{ $.Values.hive.name }}
-            - --cluster.name=$(POD_NAME)
-            - --cluster.address=http://$(POD_NAME).{{ $name }}-nodes:9090
-            - --cluster.copies={{ $.Values.hive.copies }}
-            - --cluster.stateful-set={{ $name }}
-            {{- if $.Values.hive.nats.credentialsSecret }}
-            - --cluster.nats-credentials=/etc/nats/credentials
-            {{- end }}
-            {{- end }}
-            # the kubelet knows no password
-            - --web.open-probes
-            {{- range .extraFlags }}
-            - --{{ . }}
-            {{- end }}
-            {{- range $flag, $value := .extraArgs }}
-            - {{ include "promhive.flag" (dict "flag" $flag "value" $value) }}
-            {{- end }}
+          args: {{ include "promhive.args" (dict "command" "serve" "flags" $flags "values" .) | nindent 12 }}
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -92,16 +82,16 @@ spec:
             - { name: http, containerPort: 9090 }
           # recovering a large head takes a while, and the server says that it lives meanwhile
           startupProbe:
-            httpGet: { path: {{ include "promhive.path" (dict "url" .baseURL "path" "/-/healthy") }}, port: http, scheme: {{ .probeScheme }} }
+            httpGet: { path: {{ $prefix }}/-/healthy, port: http, scheme: {{ .probeScheme }} }
             periodSeconds: 5
             failureThreshold: 60
           livenessProbe:
-            httpGet: { path: {{ include "promhive.path" (dict "url" .baseURL "path" "/-/healthy") }}, port: http, scheme: {{ .probeScheme }} }
+            httpGet: { path: {{ $prefix }}/-/healthy, port: http, scheme: {{ .probeScheme }} }
             periodSeconds: 15
             timeoutSeconds: 10
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: {{ include "promhive.path" (dict "url" .baseURL "path" "/-/ready") }}, port: http, scheme: {{ .probeScheme }} }
+            httpGet: { path: {{ $prefix }}/-/ready, port: http, scheme: {{ .probeScheme }} }
             periodSeconds: 5
             timeoutSeconds: 4
           resources: {{ toYaml .resources | nindent 12 }}

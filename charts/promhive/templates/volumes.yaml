@@ -1,5 +1,4 @@
-{{- /* Helm renders the templates from the last name to the first, so what is wrong with the values is told here. */ -}}
-{{- include "promhive.check" . }}
+{{- include "promhive.values" . -}}
 {{- /* Makes the volumes of running pods as large as the values say. Their claims are not the chart's own, so a Job asks for more. */ -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $sets := list (dict "name" $name "volume" .Values.server.persistentVolume "replicas" .Values.server.replicaCount) }}
@@ -68,15 +67,13 @@ spec:
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $job }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{ toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext: {{ include "promhive.podSecurity" . | nindent 8 }}
+      {{- $pod := pick .Values.server "securityContext" "nodeSelector" "tolerations" }}
+      {{- include "promhive.pod" (dict "root" . "component" "volumes" "values" $pod "user" 1000) | nindent 6 }}
       containers:
         - name: volumes
           image: {{ include "promhive.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          securityContext: {{ include "promhive.containerSecurity" . | nindent 12 }}
+          securityContext: {{ include "promhive.containerSecurity" .Values.server | nindent 12 }}
           command: [node, -e]
           args:
             - |

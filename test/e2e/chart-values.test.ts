@@ -1,0 +1,151 @@
+// What the chart renders for the values of released charts, and for those about permissions, NATS and flags.
+import { cpSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { isMap, mergeValues } from '../../src/cli/tool/helm-values.ts'
+import { parseServeFlags } from '../../src/config/serve-flags.ts'
+import { argsOf, chartDirectory, helmMissing, named, podOf, render, small } from '../support/helm.ts'
+import { temporaryDirectory } from '../support/processes.ts'
+
+const directory = temporaryDirectory()
+afterAll(() => directory.remove())
+const hive = { hive: { enabled: true }, server: { replicaCount: 3 }, alertmanager: { replicaCount: 2 } }
+const renderSmall = (values, options) => render(mergeValues(small, values), options)
+const flagsOf = (objects) => parseServeFlags(argsOf(objects, 'promhive').slice(1), { program: '', version: '' }).flags
+
+/** The values.yaml of each released chart, without comments. Add that of every new release. */
+const released = join(import.meta.dirname, 'released-values')
+/** `helm upgrade --reuse-values` renders the new templates with the values.yaml of the installed chart. */
+function reusing(file) {
+  const chart = join(directory.path, file)
+  cpSync(chartDirectory, chart, { recursive: true, filter: (path) => !path.endsWith('.json') || path.endsWith('schema.json') })
+  cpSync(join(released, file), join(chart, 'values.yaml'))
+  return { chart, flags: ['--is-upgrade'] }
+}
+
+describe.skipIf(helmMissing)('--reuse-values', () => {
+  const on = { enabled: true }
+  const everything = mergeValues(hive, {
+    defaultRules: { create: true },
+    grafana: { dashboards: on, datasource: on },
+    'prometheus-node-exporter': on,
+    'kube-state-metrics': on,
+    kubeScheduler: on,
+    networkPolicy: on,
+    serviceMonitor: on,
+    alertmanager: { configs: on, ingress: on },
+  })
+
+  it.each(readdirSync(released))('of %s renders the same workloads as the current values', (file) => {
+    // Without what the old values set differently
+    const comparable = (objects) =>
+      JSON.stringify(objects.filter(({ kind }) => kind !== 'ConfigMap' && kind !== 'Secret')).replace(/"(checksum\/config|terminationGracePeriodSeconds)":[^,}]+/g, '') // prettier-ignore
+    const values = mergeValues(everything, { defaultRules: { create: false }, grafana: { dashboards: { enabled: false } } })
+    expect(comparable(render(values, reusing(file)))).toBe(comparable(render(values, { flags: ['--is-upgrade'] })))
+    expect(named(render(everything, reusing(file)), 'ConfigMap', 'promhive-rules')).toBeDefined()
+  })
+
+  it('of the first chart starts nothing new', () => {
+    const objects = render({}, reusing('494b5ae.yaml'))
+    expect(objects.filter(({ spec }) => spec?.template).map(({ metadata }) => metadata.name)).toEqual(['promhive-alertmanager', 'promhive'])
+    expect(objects.filter(({ kind }) => kind === 'ClusterRole')).toHaveLength(1)
+  })
+
+  it('does not restore a default that the user has removed', () => {
+    const objects = renderSmall({ 'kube-state-metrics': { nodeSelector: null } })
+    expect(named(objects, 'Deployment', 'promhive-kube-state-metrics').spec.template.spec.nodeSelector).toBeUndefined()
+  })
+})
+
+it('the fallback values equal the defaults, except that they switch parts off', () => {
+  const read = (file) => parse(readFileSync(join(chartDirectory, file), 'utf8'), { merge: true })
+  const withoutSwitches = (values) =>
+    Object.fromEntries(Object.entries(values).flatMap(([key, value]) => (value === false ? [] : [[key, isMap(value) ? withoutSwitches(value) : value]]))) // prettier-ignore
+  expect(read('values.yaml')).toMatchObject(withoutSwitches(read('fallback-values.yaml')))
+})
+
+describe.skipIf(helmMissing)('permissions', () => {
+  /** The namespaces in which an account may list a resource; `*` for all. */
+  const granted = (objects, account, resource) =>
+    objects
+      .filter(({ subjects }) => subjects?.some(({ name }) => name === account))
+      .filter(({ roleRef, metadata }) => {
+        const role = objects.find((one) => one.kind === roleRef.kind && one.metadata.name === roleRef.name && one.metadata.namespace === metadata.namespace) // prettier-ignore
+        return role.rules.some(({ resources = [], verbs }) => resources.includes(resource) && verbs.includes('list'))
+      })
+      .map(({ metadata }) => metadata.namespace ?? '*')
+      .toSorted()
+
+  it('for Secrets are limited to the listed namespaces', () => {
+    const objects = renderSmall({
+      monitors: { namespaces: ['shop', '42', 'shop'], prometheus: 'stack/main' },
+      alertmanager: { configs: { namespaces: ['bank'] } },
+    })
+    for (const resource of ['secrets', 'configmaps', 'servicemonitors'])
+      expect(granted(objects, 'promhive', resource)).toEqual(['42', 'shop'])
+    expect(granted(objects, 'promhive', 'prometheuses')).toContain('stack')
+    expect(granted(objects, 'promhive', 'pods')).toEqual(['*'])
+    for (const resource of ['secrets', 'alertmanagerconfigs']) expect(granted(objects, 'promhive-alertmanager', resource)).toEqual(['bank'])
+    const everywhere = renderSmall({})
+    for (const account of ['promhive', 'promhive-alertmanager']) expect(granted(everywhere, account, 'secrets')).toEqual(['*'])
+  })
+
+  it.each([
+    ['a new installation', [], null, 'monitoring'],
+    ['a new installation with a list', [], ['shop'], 'monitoring,shop'],
+    ['an older installation', ['--is-upgrade'], null, undefined],
+    ['an older installation with an empty list', ['--is-upgrade'], [], 'monitoring'],
+  ])('for files in %s', (_, flags, fileNamespaces, expected) => {
+    const objects = renderSmall({ monitors: { fileNamespaces }, alertmanager: { configs: { fileNamespaces } } }, { flags })
+    for (const name of ['promhive', 'promhive-alertmanager'])
+      expect(argsOf(objects, name).find((arg) => arg.includes('.file-namespaces='))?.split('=')[1]).toBe(expected) // prettier-ignore
+    // Later upgrades recognize a new installation by this
+    expect(named(objects, 'ConfigMap', 'promhive').metadata.annotations?.['promhive.io/resource-files']).toBe(flags.length === 0 ? 'restricted' : undefined) // prettier-ignore
+  })
+})
+
+describe.skipIf(helmMissing)('NATS', () => {
+  it('has the settings of other pods', () => {
+    const nats = { tolerations: [{ operator: 'Exists' }], nodeSelector: { a: 'b' }, securityContext: { runAsUser: null, fsGroup: 7 } }
+    const pod = podOf(renderSmall(mergeValues(hive, { imagePullSecrets: [{ name: 'pull' }], hive: { nats } })), 'promhive-nats')
+    expect(pod).toMatchObject({ imagePullSecrets: [{ name: 'pull' }], tolerations: nats.tolerations, nodeSelector: nats.nodeSelector })
+    expect(pod.securityContext).toMatchObject({ fsGroup: 7, runAsNonRoot: true })
+    expect(pod.securityContext).not.toHaveProperty('runAsUser')
+  })
+
+  it.each([
+    [{ hive: { nats: { persistentVolume: { size: '2.5G' } } }, server: { extraArgs: { 'cluster.shards': 64 } } }, 2e9, 15_625_000],
+    [{ hive: { nats: { maxFile: '1Ti', logSize: '1Gi' } } }, 2 ** 40, 2 ** 30],
+    [{ hive: { nats: { urls: 'nats://127.0.0.1:1' } } }, NaN, 0],
+  ])('has room for the logs of all shards: %j', (values, maxFile, logSize) => {
+    const objects = renderSmall(mergeValues(hive, values))
+    expect(Number(/max_file: (\d+)\n/.exec(named(objects, 'ConfigMap', 'promhive-nats')?.data['nats.conf'])?.[1])).toBe(maxFile)
+    expect(flagsOf(objects)['cluster.nats-log-size']).toBe(logSize)
+  })
+})
+
+describe.skipIf(helmMissing)("the user's flags", () => {
+  it("replace the chart's, and keep large numbers whole", () => {
+    const extraArgs = {
+      'cluster.nats-log-size': '1GB',
+      'storage.tsdb.retention.time': '1d',
+      'web.enable-lifecycle': false,
+      'query.max-samples': 5e7,
+    }
+    expect(flagsOf(renderSmall(mergeValues(hive, { server: { extraArgs } })))).toMatchObject({
+      ...extraArgs,
+      'cluster.nats-log-size': 2 ** 30,
+      'storage.tsdb.retention.time': 86_400_000,
+    })
+  })
+
+  it('reach probes, the address of a node and the ServiceMonitor', () => {
+    const server = { baseURL: 'https://a/b', probeScheme: 'HTTPS', extraFlags: ['web.route-prefix=c/'] }
+    const objects = renderSmall(mergeValues(hive, { server, serviceMonitor: { enabled: true } }))
+    expect(argsOf(objects, 'promhive')).toContain('--cluster.address=https://$(POD_NAME).promhive-nodes:9090/c')
+    expect(podOf(objects, 'promhive').containers[0].readinessProbe.httpGet.path).toBe('/c/-/ready')
+    const { endpoints } = named(objects, 'ServiceMonitor', 'promhive').spec
+    expect(endpoints.map(({ scheme, path }) => [scheme, path])).toEqual([['https', '/c/metrics'], [undefined, '/metrics']]) // prettier-ignore
+  })
+})
