@@ -1,52 +1,132 @@
 // Keys of kube-prometheus-stack 88, with their names in Promhive's chart. Values below a key are moved with it.
+import { expandLiterals, readYaml, type Values } from './helm-values.ts'
+import { alertmanagerConfig } from './stack-alertmanager.ts'
+import { checkFlag, type FlagValue, type Program } from './stack-flags.ts'
 
 type Found = readonly Readonly<[to: string | readonly string[], value: unknown]>[]
+/** `siblings`: the map that contains the key. `leaveOut` reports a part of the value that has no counterpart. */
+type Context = Readonly<{ siblings: Values; leaveOut: (why: string) => void }>
 /** Another name, or a function that returns names and values. */
-type Counterpart = string | ((value: never) => Found)
-type Named = Readonly<{ name: string }>
+type Counterpart = string | ((value: never, context: Context) => Found)
+type Container = Readonly<{ name: string; image?: string }>
 
 /** Keys that have the same names below another outer key. */
 const same = (from: string, to: string, keys: string): Record<string, string> =>
   Object.fromEntries(keys.split(' ').map((key) => [`${from}.${key}`, `${to}.${key}`]))
 
+const isTemplate = 'is a template of Helm: write its result instead'
+/** The value of a key that the stack renders as a Helm template; null if only the stack can evaluate it. */
+function rendered<T>(written: T, what: string, { leaveOut }: Context): T | null {
+  const { value, isComplete } = expandLiterals(written)
+  if (!isComplete) leaveOut(`${what} ${isTemplate}`)
+  return isComplete ? (value as T) : null
+}
+const template = (to: string) => (written: unknown, context: Context): Found => {
+  const value = rendered(written, 'the value', context)
+  return value === null ? [] : [[to, value]]
+} // prettier-ignore
+/** For values that the stack quotes, so that users may write them as numbers. */
+const asText = (to: string) => (value: FlagValue): Found => [[to, String(value)]] // prettier-ignore
+
 const flag =
-  (part: 'server' | 'alertmanager', name: string): Counterpart =>
-  (value: string | number | boolean) => [[[part, 'extraArgs', name], value]]
+  (program: Program, name: string) =>
+  (value: FlagValue, { leaveOut }: Context): Found => {
+    const checked = checkFlag(program, name, value)
+    if ('value' in checked) return [[[program, 'extraArgs', name], checked.value]]
+    leaveOut(checked.problem)
+    return []
+  }
 /** For flags without a value. */
 const flagIfSet =
   (name: string) =>
-  (isOn: boolean): Found =>
-    isOn ? [['server.extraFlags', ['web.enable-lifecycle', name]]] : []
-/** Mounts Secrets at the path where the operator mounts them. */
-const secretMounts = (part: 'server' | 'alertmanager', folder: string) => (names: readonly string[]): Found => [
-  [`${part}.extraSecretMounts`, names.map((name) => ({ name: `secret-${name}`, secretName: name, mountPath: `${folder}/${name}`, readOnly: true }))],
-] // prettier-ignore
-const argumentsOf = (part: 'server' | 'alertmanager') => (list: readonly Readonly<{ name: string; value?: string }>[]): Found =>
-  list.map(({ name, value = true }) => [[part, 'extraArgs', name], value]) // prettier-ignore
-const byName = (to: string) => (containers: readonly Named[]): Found => [
-  [to, Object.fromEntries(containers.map(({ name, ...container }) => [name, container]))],
-] // prettier-ignore
+  (isOn: unknown): Found =>
+    /^(?:true|yes|on|y)$/i.test(String(isOn)) ? [['server.extraFlags', ['web.enable-lifecycle', name]]] : []
+const argumentsOf = (program: Program) => (list: readonly Readonly<{ name: string; value?: FlagValue | null }>[], context: Context): Found =>
+  list.flatMap(({ name, value }) => flag(program, name)(value ?? '', context)) // prettier-ignore
+
+/** The name of a volume is a DNS label, which that of a Secret or ConfigMap need not be. */
+const volumeName = (name: string): string => name.replaceAll('.', '-').slice(0, 63).replace(/-+$/, '')
+/** Mounts Secrets and ConfigMaps at the paths where the operator mounts them. */
+const mounts = (from: string, to: Program, folder: string): Record<string, Counterpart> => ({
+  [`${from}.secrets`]: (names: readonly string[], context) => [
+    [`${to}.extraSecretMounts`, (rendered(names, 'a name', context) ?? []).map((name) => ({ name: volumeName(`secret-${name}`), secretName: name, mountPath: `${folder}/secrets/${name}`, readOnly: true }))],
+  ],
+  [`${from}.configMaps`]: (names: readonly string[], context) => (rendered(names, 'a name', context) ?? []).flatMap((name): Found => [
+    [`${to}.extraVolumes`, [{ name: volumeName(`configmap-${name}`), configMap: { name } }]],
+    [`${to}.extraVolumeMounts`, [{ name: volumeName(`configmap-${name}`), mountPath: `${folder}/configmaps/${name}`, readOnly: true }]],
+  ]),
+}) // prettier-ignore
+
+const ofOperator = new Set(['prometheus', 'alertmanager', 'config-reloader', 'init-config-reloader', 'thanos-sidecar'])
+/** Without the entries that patch containers of the operator. */
+function ownContainers(containers: readonly Container[], context: Context): Container[] {
+  return containers.flatMap((container) => {
+    if (!ofOperator.has(container.name)) return rendered(container, `the container ${container.name}`, context) ?? []
+    context.leaveOut(`${container.name} is a container of the operator`)
+    return []
+  })
+}
+
+function scrapeConfigs(written: string | readonly Values[], context: Context): Found {
+  const text = typeof written === 'string' ? rendered(written, 'the text', context) : null
+  const jobs =
+    typeof written === 'string'
+      ? (readYaml(text ?? '', 'additionalScrapeConfigs') ?? [])
+      : written.flatMap((job) => rendered(job, `the job ${String(job['job_name'])}`, context) ?? [])
+  if (!Array.isArray(jobs)) throw new TypeError('not a list')
+  return [['extraScrapeConfigs', jobs]]
+}
+
+type Rules = Readonly<Record<string, Readonly<{ name?: string; groups?: readonly Values[] }>>>
+/** The stack accepts a map or a list. Only Thanos knows partial_response_strategy, and the operator removes it. */
+function ruleFiles(rules: Rules): Found {
+  return Object.entries(rules).map(([key, { name, groups }]) => [
+    ['ruleFiles', Array.isArray(rules) ? `${key}-${name ?? 'rules'}` : key],
+    { groups: (groups ?? []).map(({ partial_response_strategy: _, ...group }) => group) },
+  ])
+}
+
+function configOfAlertmanager(_: unknown, { siblings, leaveOut }: Context): Found {
+  const found = alertmanagerConfig(siblings)
+  if (found?.isComplete === false) leaveOut('it has actions of a Helm template, which were copied unchanged: write their results instead')
+  return found === null ? [] : [['alertmanager.config', found.config]]
+}
+
+/** The stack serves its routes under routePrefix, by default at the root, whatever the path of the external URL is. */
+const routePrefix = (to: Program) => (_: unknown, context: Context): Found => {
+  const { externalUrl, routePrefix: prefix } = context.siblings as Readonly<{ externalUrl?: string | null; routePrefix?: string | null }>
+  const url = rendered(externalUrl ?? '', 'externalUrl', context) ?? ''
+  const trimmed = (path: string): string => path.replace(/^\/+|\/+$/g, '')
+  const isSame = trimmed(url.replace(/^\w+:\/\/[^/]*/, '')) === trimmed(prefix ?? '')
+  const found: Found = url === '' ? [] : [[`${to}.baseURL`, url]]
+  return isSame ? found : [...found, [[to, 'extraArgs', 'web.route-prefix'], prefix || '/']]
+} // prettier-ignore
 
 const claim = (from: string, to: string): Record<string, Counterpart> => ({
   [`${from}.volumeClaimTemplate.spec.accessModes`]: `${to}.accessModes`,
   [`${from}.volumeClaimTemplate.spec.storageClassName`]: `${to}.storageClass`,
-  [`${from}.volumeClaimTemplate.spec.resources.requests.storage`]: `${to}.size`,
+  [`${from}.volumeClaimTemplate.spec.resources.requests.storage`]: asText(`${to}.size`),
   [`${from}.volumeClaimTemplate.metadata.annotations`]: `${to}.annotations`,
   [`${from}.emptyDir`]: () => [[`${to}.enabled`, false]],
 })
 const ingress = (from: string, to: string): Record<string, Counterpart> => ({
-  ...same(from, to, 'enabled ingressClassName annotations hosts tls pathType'),
+  ...same(from, to, 'enabled ingressClassName pathType'),
+  ...Object.fromEntries(['annotations', 'hosts', 'tls'].map((key) => [`${from}.${key}`, template(`${to}.${key}`)])),
   [`${from}.paths`]: ([path = '/']: readonly string[]) => [[`${to}.path`, path]],
 })
-const pod = (from: string, to: string): Record<string, Counterpart> => ({
+const pod = (from: string, to: Program): Record<string, Counterpart> => ({
   ...same(from, to, 'resources nodeSelector tolerations affinity topologySpreadConstraints priorityClassName securityContext'),
   [`${from}.podMetadata.annotations`]: `${to}.podAnnotations`,
   [`${from}.podMetadata.labels`]: `${to}.podLabels`,
-  [`${from}.containers`]: byName(`${to}.sidecarContainers`),
-  [`${from}.initContainers`]: `${to}.extraInitContainers`,
+  [`${from}.containers`]: (containers: readonly Container[], context) =>
+    ownContainers(containers, context).map(({ name, ...container }) => [[to, 'sidecarContainers', name], container]),
+  [`${from}.initContainers`]: (containers: readonly Container[], context) => [
+    [`${to}.extraInitContainers`, ownContainers(containers, context)],
+  ],
   [`${from}.volumes`]: `${to}.extraVolumes`,
   [`${from}.volumeMounts`]: `${to}.extraVolumeMounts`,
-  [`${from}.externalUrl`]: `${to}.baseURL`,
+  [`${from}.externalUrl`]: routePrefix(to),
+  [`${from}.routePrefix`]: routePrefix(to),
 })
 
 /** Switches of kube-prometheus-stack for its rules, with the rule groups that they control. */
@@ -71,7 +151,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   nameOverride: 'nameOverride',
   fullnameOverride: 'fullnameOverride',
   commonLabels: 'commonLabels',
-  'global.imagePullSecrets': 'imagePullSecrets',
+  'global.imagePullSecrets': (secrets: readonly unknown[]) => [['imagePullSecrets', secrets.map((one) => (typeof one === 'string' ? { name: one } : one))]],
   'global.rbac.create': 'rbac.create',
 
   ...same('defaultRules', 'defaultRules', 'create disabled additionalRuleLabels'),
@@ -79,7 +159,9 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
     const groups = Object.entries(rules).flatMap(([name, isOn]) => (isOn ? [] : (ruleGroups[name] ?? [])))
     return groups.length === 0 ? [] : [['defaultRules.disabled', Object.fromEntries(groups.map((name) => [name, true]))]]
   },
-  additionalPrometheusRulesMap: 'ruleFiles',
+  additionalPrometheusRulesMap: ruleFiles,
+  additionalPrometheusRules: (rules: Rules, context) =>
+    Object.keys(context.siblings['additionalPrometheusRulesMap'] ?? {}).length > 0 ? [] : ruleFiles(rules),
 
   ...pod(spec, 'server'),
   ...same(spec, 'server', 'retention retentionSize terminationGracePeriodSeconds'),
@@ -95,11 +177,11 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   [`${spec}.scrapeInterval`]: 'server.global.scrape_interval',
   [`${spec}.scrapeTimeout`]: 'server.global.scrape_timeout',
   [`${spec}.evaluationInterval`]: 'server.global.evaluation_interval',
-  [`${spec}.externalLabels`]: 'server.global.external_labels',
-  [`${spec}.additionalScrapeConfigs`]: 'extraScrapeConfigs',
+  [`${spec}.externalLabels`]: template('server.global.external_labels'),
+  [`${spec}.additionalScrapeConfigs`]: scrapeConfigs,
   [`${spec}.additionalAlertRelabelConfigs`]: 'extraConfig.alerting.alert_relabel_configs',
   [`${spec}.tsdb.outOfOrderTimeWindow`]: 'extraConfig.storage.tsdb.out_of_order_time_window',
-  [`${spec}.secrets`]: secretMounts('server', '/etc/prometheus/secrets'),
+  ...mounts(spec, 'server', '/etc/prometheus'),
   [`${spec}.additionalArgs`]: argumentsOf('server'),
   [`${spec}.logLevel`]: flag('server', 'log.level'),
   [`${spec}.logFormat`]: flag('server', 'log.format'),
@@ -112,7 +194,10 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   [`${spec}.enableRemoteWriteReceiver`]: flagIfSet('web.enable-remote-write-receiver'),
   [`${spec}.enableOTLPReceiver`]: flagIfSet('web.enable-otlp-receiver'),
 
-  ...same('alertmanager', 'alertmanager', 'enabled config'),
+  'alertmanager.enabled': 'alertmanager.enabled',
+  'alertmanager.config': configOfAlertmanager,
+  'alertmanager.stringConfig': configOfAlertmanager,
+  'alertmanager.tplConfig': () => [],
   'alertmanager.templateFiles': 'alertmanager.templates',
   ...pod(alertmanagerSpec, 'alertmanager'),
   ...claim(`${alertmanagerSpec}.storage`, 'alertmanager.persistence'),
@@ -124,7 +209,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   [`${alertmanagerSpec}.retention`]: flag('alertmanager', 'data.retention'),
   [`${alertmanagerSpec}.logLevel`]: flag('alertmanager', 'log.level'),
   [`${alertmanagerSpec}.logFormat`]: flag('alertmanager', 'log.format'),
-  [`${alertmanagerSpec}.secrets`]: secretMounts('alertmanager', '/etc/alertmanager/secrets'),
+  ...mounts(alertmanagerSpec, 'alertmanager', '/etc/alertmanager'),
   [`${alertmanagerSpec}.additionalArgs`]: argumentsOf('alertmanager'),
   [`${alertmanagerSpec}.alertmanagerConfigMatcherStrategy.type`]: (type: string) => [['alertmanager.configs.anyNamespace', type === 'None']],
   [`${alertmanagerSpec}.alertmanagerConfigSelector.matchLabels`]: (labels: Readonly<Record<string, string>>) => [
@@ -145,9 +230,9 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   'kubelet.enabled': (isOn: boolean) => (isOn ? [] : [['scrapeConfigs.kubernetes-nodes', null], ['scrapeConfigs.kubernetes-nodes-cadvisor', null]]),
   'kubeApiServer.enabled': (isOn: boolean) => (isOn ? [] : [['scrapeConfigs.kubernetes-apiservers', null]]),
   'grafana.sidecar.dashboards.label': 'grafana.dashboards.label',
-  'grafana.sidecar.dashboards.labelValue': 'grafana.dashboards.labelValue',
+  'grafana.sidecar.dashboards.labelValue': asText('grafana.dashboards.labelValue'),
   'grafana.sidecar.datasources.label': 'grafana.datasource.label',
-  'grafana.sidecar.datasources.labelValue': 'grafana.datasource.labelValue',
+  'grafana.sidecar.datasources.labelValue': asText('grafana.datasource.labelValue'),
   'grafana.defaultDashboardsEnabled': 'grafana.dashboards.enabled',
 } // prettier-ignore
 
@@ -184,12 +269,8 @@ export const leftOut: Readonly<Record<string, string>> = {
   [`${spec}.walCompression`]: 'the log of Promhive has no such choice',
   [`${spec}.podAntiAffinity`]: 'pods run on different machines if possible; server.affinity can change this',
   [`${alertmanagerSpec}.podAntiAffinity`]: 'pods run on different machines if possible; alertmanager.affinity can change this',
-  [`${spec}.routePrefix`]: 'it is the path of server.baseURL',
-  [`${alertmanagerSpec}.routePrefix`]: 'it is the path of alertmanager.baseURL',
   'prometheus.serviceMonitor': 'the job `promhive` scrapes servers and Alertmanagers',
   'alertmanager.serviceMonitor': 'the job `promhive` scrapes servers and Alertmanagers',
-  'alertmanager.stringConfig': 'write it under alertmanager.config',
-  'alertmanager.tplConfig': 'alertmanager.config is not a template',
   [`${alertmanagerSpec}.useExistingSecret`]:
     'write the configuration under alertmanager.config, with secrets in files of alertmanager.extraSecretMounts',
   [`${alertmanagerSpec}.configSecret`]:

@@ -3,8 +3,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { convertValues } from '../../../src/cli/tool/chart-values.ts'
+import { chartValues, convertValues } from '../../../src/cli/tool/chart-values.ts'
 import { counterparts } from '../../../src/cli/tool/stack-values.ts'
+import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import { parseConfig } from '../../../src/config/prometheus-config.ts'
+import { helmMissing, named, render } from '../../support/helm.ts'
 
 const claim = { volumeClaimTemplate: { spec: { storageClassName: 'ssd', resources: { requests: { storage: '50Gi' } } } } }
 
@@ -48,4 +51,99 @@ it('names values that the chart has', () => {
   const names = Object.values(counterparts).filter((one) => typeof one === 'string')
   expect(names.length).toBeGreaterThan(80)
   expect(names.filter((name) => !isKnown(name))).toEqual([])
+})
+
+/** The output of the tool. */
+function convert(text: string): string {
+  let out = ''
+  chartValues('stack.yaml', { readFile: () => Buffer.from(text), print: (line) => (out += `${line}\n`), write: (more) => (out += more) })
+  return out
+}
+const converted = (text: string) => parse(convert(text), { version: '1.1' })
+
+it.each([
+  ['prometheus: {prometheusSpec: {enableAdminAPI: no, enableOTLPReceiver: "false"}}', {}],
+  ['prometheus: {prometheusSpec: {externalLabels: {a: "no", b: "y", c: "010", d: "1_0", e: "1:30", f: "~"}}}', { server: { global: { external_labels: { a: 'no', b: 'y', c: '010', d: '1_0', e: '1:30', f: '~' } } } }],
+  ['prometheus: {prometheusSpec: {volumes: [{secret: {defaultMode: 0440}}]}}', { server: { extraVolumes: [{ secret: { defaultMode: 288 } }] } }],
+  ['nodeExporter: {enabled: Off}\nkubeScheduler: {enabled: ture}', { 'prometheus-node-exporter': { enabled: false }, kubeScheduler: { enabled: true } }],
+  ['commonLabels: {a: b}\ncommonLabels: {c: d}', { commonLabels: { c: 'd' } }],
+  ['%YAML 1.1\n---\ncommonLabels: {a: b}\n---\n', { commonLabels: { a: 'b' } }],
+  ['commonLabels: {a: b}\n--- # more\ncommonLabels: {c: d}', { commonLabels: { a: 'b', c: 'd' } }],
+  ['commonLabels:\r  a: b\r', { commonLabels: { a: 'b' } }],
+  ['\ufeffcommonLabels:\r\n  a: b\r\n', { commonLabels: { a: 'b' } }],
+  ['# nothing', {}],
+  ['kube-prometheus-stack: {commonLabels: {a: b}}', { commonLabels: { a: 'b' } }],
+])('reads and writes YAML as Helm does: %j', (text, values) => expect(converted(text)).toEqual(values)) // prettier-ignore
+
+it.each([
+  ['a: b\n---\ngrafana:\n\tenabled: false', /^stack.yaml:4:1: .*tab/i],
+  ['- a', /^stack.yaml:1: values must be a map/],
+])('names the place of a mistake: %j', (text, message) => expect(() => convert(text)).toThrow(message))
+
+const ofSpec = (prometheusSpec: object) => convertValues({ prometheus: { prometheusSpec } })
+
+it.each([
+  [{ additionalArgs: [{ name: 'web.enable-admin-api', value: '' }, { name: 'storage.tsdb.no-lockfile', value: 'false' }] }, { server: { extraArgs: { 'web.enable-admin-api': true, 'storage.tsdb.no-lockfile': false } } }],
+  [{ additionalScrapeConfigs: '- job_name: a\n  honor_labels: yes' }, { extraScrapeConfigs: [{ job_name: 'a', honor_labels: true }] }],
+  [{ externalUrl: 'https://a/p' }, { server: { baseURL: 'https://a/p', extraArgs: { 'web.route-prefix': '/' } } }],
+  [{ externalUrl: 'https://a/p/', routePrefix: '/p' }, { server: { baseURL: 'https://a/p/' } }],
+  [{ configMaps: ['a.b'] }, { server: { extraVolumes: [{ name: 'configmap-a-b', configMap: { name: 'a.b' } }], extraVolumeMounts: [{ name: 'configmap-a-b', mountPath: '/etc/prometheus/configmaps/a.b', readOnly: true }] } }],
+])('%j', (spec, values) => expect(ofSpec(spec)).toEqual({ values, lost: [] })) // prettier-ignore
+
+it.each([
+  [{ additionalArgs: [{ name: 'no-such-flag' }] }, 'no-such-flag'],
+  [{ containers: [{ name: 'prometheus', startupProbe: { failureThreshold: 9 } }] }, 'container of the operator'],
+  [{ externalUrl: 'https://{{ .Values.host }}' }, 'template of Helm'],
+  [{ secrets: 'one' }, 'another type'],
+])('leaves out what would not start: %j', (spec, why) =>
+  expect(ofSpec(spec)).toEqual({ values: {}, lost: [{ path: expect.any(String), why: expect.stringContaining(why) }] }),
+)
+
+it('takes rules from a list, too', () => {
+  const rules = [{ name: 'a', additionalLabels: { b: 'c' }, groups: [{ name: 'g', partial_response_strategy: 'warn' }] }]
+  for (const key of ['additionalPrometheusRules', 'additionalPrometheusRulesMap'])
+    expect(convertValues({ [key]: rules }).values).toEqual({ ruleFiles: { '0-a': { groups: [{ name: 'g' }] } } })
+})
+
+it("an Alertmanager configuration has the stack's defaults, and none of ours", () => {
+  const { config } = converted(
+    'alertmanager: {config: {route: {group_wait: null, routes: []}, receivers: [{name: "null"}, {name: a}]}}',
+  ).alertmanager
+  expect(config.route).toEqual({ receiver: 'null', group_by: ['namespace'], group_interval: '5m', repeat_interval: '12h', routes: [] })
+  expect(config.inhibit_rules).toContainEqual({ target_matchers: ['alertname = InfoInhibitor'] })
+  const stringConfig = 'route: {receiver: a}\nreceivers: [{name: a, slack_configs: [{text: \'{{ "{{" }} .Status }}\'}]}]'
+  expect(
+    convertValues({ alertmanager: { tplConfig: true, stringConfig, config: { route: { receiver: 'b' } } } }).values.alertmanager.config,
+  ).toEqual({
+    route: { receiver: 'a', group_by: [], routes: [] },
+    receivers: [{ name: 'a', slack_configs: [{ text: '{{ .Status }}' }] }],
+    inhibit_rules: [],
+  })
+})
+
+it.skipIf(helmMissing)('the chart renders valid configurations from the result', () => {
+  const objects = render(convert(`
+defaultRules: {create: no}
+grafana: {defaultDashboardsEnabled: no}
+prometheus:
+  prometheusSpec:
+    additionalScrapeConfigs: [{job_name: kubernetes-pods, sample_limit: 1000000}, {job_name: node-exporter}, {job_name: kubernetes-nodes}]
+alertmanager:
+  templateFiles: {a.tmpl: "  indented\\nnot"}
+  config:
+    route: {routes: [{match: {page: "yes"}, receiver: pager}]}
+    receivers: [{name: "null"}, {name: pager}]
+`)) // prettier-ignore
+  const text = named(objects, 'ConfigMap', 'promhive').data['prometheus.yml']
+  expect(parseConfig(text, 'p.yml', { readFile: () => new Uint8Array(), glob: () => [], env: () => undefined }).problems).toEqual([])
+  const jobs = Object.fromEntries(parse(text).scrape_configs.map((job) => [job.job_name, job]))
+  expect(jobs['kubernetes-pods']).toEqual({ job_name: 'kubernetes-pods', sample_limit: 1_000_000 })
+  expect(jobs['chart/kubernetes-pods']).toBeUndefined()
+  expect(jobs['chart/node-exporter'].relabel_configs[0]).toEqual({ target_label: 'job', replacement: 'node-exporter' })
+  expect(jobs['chart/kubernetes-nodes'].relabel_configs.at(-1)).toEqual({ target_label: 'job', replacement: 'kubelet' })
+  const { stringData } = named(objects, 'Secret', 'promhive-alertmanager')
+  const { config, problems } = parseAlertmanagerConfig(stringData['alertmanager.yml'], 'a.yml')
+  expect(problems).toEqual([])
+  expect(config.route).toMatchObject({ receiver: 'null', routes: [{ matchers: [{ name: 'page', value: 'yes' }] }] })
+  expect(stringData['a.tmpl']).toBe('  indented\nnot')
 })

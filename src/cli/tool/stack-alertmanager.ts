@@ -1,0 +1,44 @@
+// The alertmanager.yml that kube-prometheus-stack 88 makes of its values. Helm merges `alertmanager.config` over the defaults of the chart, so the result
+// must contain the stack's defaults, and must override all of Promhive's.
+import { expandLiterals, isMap, mergeValues, readValues, type Values } from './helm-values.ts'
+
+const stackDefaults: Values = {
+  global: { resolve_timeout: '5m' },
+  inhibit_rules: [
+    { source_matchers: ['severity = critical'], target_matchers: ['severity =~ warning|info'], equal: ['namespace', 'alertname'] },
+    { source_matchers: ['severity = warning'], target_matchers: ['severity = info'], equal: ['namespace', 'alertname'] },
+    { source_matchers: ['alertname = InfoInhibitor'], target_matchers: ['severity = info'], equal: ['namespace'] },
+    { target_matchers: ['alertname = InfoInhibitor'] },
+  ],
+  route: {
+    group_by: ['namespace'],
+    group_wait: '30s',
+    group_interval: '5m',
+    repeat_interval: '12h',
+    receiver: 'null',
+    routes: [{ receiver: 'null', matchers: ['alertname = "Watchdog"'] }],
+  },
+  receivers: [{ name: 'null' }],
+  templates: ['/etc/alertmanager/config/*.tmpl'],
+}
+/** The keys that have defaults in Promhive's chart. */
+const nothing: Values = { inhibit_rules: [], route: { receiver: 'null', group_by: [], routes: [] }, receivers: [{ name: 'null' }] }
+
+/**
+ * @param values the stack's values under `alertmanager`.
+ * @returns null if they have no configuration. `isComplete` is false if it is a Helm template that needs the stack's chart.
+ */
+export function alertmanagerConfig({ config, stringConfig, tplConfig }: Values): Readonly<{ config: Values; isComplete: boolean }> | null {
+  const isTemplate = tplConfig === true
+  const written = isTemplate && typeof stringConfig === 'string' && stringConfig !== '' ? stringConfig : config
+  if (typeof written !== 'string' && !isMap(written)) return null
+  const { value, isComplete } = isTemplate ? expandLiterals(written) : { value: written, isComplete: true }
+  const whole = isMap(value) ? mergeValues(stackDefaults, value) : readValues(value as string, 'alertmanager.yml')
+  return { config: mergeValues(nothing, withoutNulls(whole)), isComplete }
+}
+
+/** In Helm, null removes a key. */
+function withoutNulls(values: Values): Values {
+  const kept = Object.entries(values).filter(([, value]) => value !== null)
+  return Object.fromEntries(kept.map(([key, value]) => [key, isMap(value) ? withoutNulls(value) : value]))
+}
