@@ -1,0 +1,51 @@
+// Loaded by `node --import` before a Promhive of any release: prints its flags and routes as lines `interface: …` when it defines them. The programs have
+// no such output of their own, so a call is inserted into the functions that receive the tables.
+import { writeSync } from 'node:fs'
+import { registerHooks } from 'node:module'
+import { Command } from 'commander'
+
+const print = (lines) => writeSync(1, lines.map((line) => `interface: ${line}\n`).join(''))
+const program = process.argv[2]
+
+globalThis.interfaceProbe = {
+  flags: (table) =>
+    print(
+      table.flatMap(({ name, values = [] }) => ['', ...values.map((v) => `=${v}`)].map((value) => `flag ${program} --${name}${value}`)),
+    ),
+  routes: (routes) =>
+    print(
+      routes.flatMap(({ methods, path }) => methods.map((method) => `route ${program} ${method} ${path.replaceAll(/:\w+/g, ':name')}`)),
+    ),
+}
+
+const insertions = [
+  ['/flag-parser.ts', /export function parseFlags.*\{$/m, '$& interfaceProbe.flags(table);'],
+  ['/app.ts', /const allowed = allowedMethods\(routes\)/, 'interfaceProbe.routes([...routes, ...(arguments[0].grpc ?? [])]); $&'],
+  // The sources must run, not dist/
+  ['/build/inputs.js', /export function isBuilt.*\{$/m, '$& return false;'],
+]
+
+registerHooks({
+  load(url, context, next) {
+    const loaded = next(url, context)
+    const [, place, replacement] = insertions.find(([ending]) => url.endsWith(ending) && !url.includes('/node_modules/')) ?? []
+    return place === undefined ? loaded : { ...loaded, source: Buffer.from(loaded.source).toString().replace(place, replacement) }
+  },
+})
+
+function linesOf(command, path) {
+  const flags = command.options.flatMap(({ long, short, argChoices = [] }) => [
+    long,
+    short,
+    ...argChoices.map((value) => `${long}=${value}`),
+  ])
+  return [
+    `command ${path}`,
+    ...flags.filter((flag) => flag !== undefined).map((flag) => `flag ${path} ${flag}`),
+    ...command.commands.flatMap((inner) => [inner.name(), ...inner.aliases()].flatMap((name) => linesOf(inner, `${path} ${name}`))),
+  ]
+}
+Command.prototype.parse = Command.prototype.parseAsync = function () {
+  print(linesOf(this, program))
+  process.exit(0)
+}

@@ -1,0 +1,100 @@
+// What users of a Promhive can depend on, one item a line: commands, flags, routes, metric names, exports and npm scripts. Works on the sources of any release.
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { exportedNames } from './exported-names.ts'
+import { freePort, Process, temporaryDirectory, until } from './processes.ts'
+import { node } from './server.ts'
+
+const probe = new URL('./interface-probe.js', import.meta.url).href
+const launch = (root, argv) => new Process(node, ['--import', probe, join(root, 'src/cli/promhive.js'), ...argv])
+const printed = ({ log }) => Array.from(log.matchAll(/^interface: (.*)$/gm), ([, line]) => line)
+
+function packageItems(root) {
+  const { exports = {}, bin = {}, scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const libraries = Object.keys(exports).filter((name) => name !== './package.json')
+  return [
+    ...Object.keys(bin).map((name) => `bin ${name}`),
+    ...Object.keys(scripts).map((name) => `script ${name}`),
+    ...libraries.flatMap((name) =>
+      exportedNames(join(root, `src/library/${name}.ts`)).map((item) => `export promhive${name.slice(1)} ${item}`),
+    ),
+  ]
+}
+
+/** Also finds metrics that only a hive, a bucket or a mechanism of discovery has. Code that only queries metrics is left out. */
+function metricsInSources(root) {
+  const files = ['src', 'actors', 'cluster'].flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true }).map((file) => `${folder}/${file}`),
+  )
+  return files
+    .filter((file) => file.endsWith('.ts') && !/^src\/(ui|dashboards|server\/simulation|cli\/(?!serve))/.test(file))
+    .flatMap((file) => [
+      ...readFileSync(join(root, file), 'utf8').matchAll(
+        /'((?:prometheus|promhive|alertmanager|pushgateway|thanos|process|nodejs|go|net_conntrack)_\w+[a-z\d])'/g,
+      ),
+    ])
+    .map(([, name]) => `metric ${name}`)
+}
+
+async function commandItems(root, command) {
+  const child = launch(root, [command])
+  await child.exited
+  return printed(child)
+}
+
+/** Arguments for each server. `serve` scrapes itself, evaluates a rule and writes to itself, so that the metrics of these parts exist. */
+function serverFlags(directory, address) {
+  const file = (name, content) => (writeFileSync(join(directory, name), JSON.stringify(content)), join(directory, name))
+  return {
+    serve: (has) => [
+      `--storage.tsdb.path=${directory}/data`,
+      '--web.enable-admin-api',
+      '--web.enable-lifecycle',
+      '--web.enable-remote-write-receiver',
+      `--config.file=${file('prometheus.yml', {
+        global: { scrape_interval: '1s', evaluation_interval: '1s' },
+        scrape_configs: [{ job_name: 'self', static_configs: [{ targets: [address] }] }],
+        rule_files: [file('rules.yml', { groups: [{ name: 'g', rules: [{ record: 'r', expr: 'up' }] }] })],
+        ...(has('actors/remote-write') && { remote_write: [{ url: `http://${address}/api/v1/write` }] }),
+      })}`,
+      '--scrape.discovery-reload-interval=100ms',
+    ],
+    alertmanager: () => [
+      `--storage.path=${directory}/data`,
+      '--cluster.listen-address=',
+      `--config.file=${file('alertmanager.yml', { route: { receiver: 'none' }, receivers: [{ name: 'none' }] })}`,
+    ],
+    pushgateway: () => ['--web.enable-admin-api', '--web.enable-lifecycle'],
+  }
+}
+
+async function serverItems(root, command, has) {
+  const { path, remove } = temporaryDirectory()
+  const address = `127.0.0.1:${await freePort()}`
+  const child = launch(root, [command, `--web.listen-address=${address}`, ...serverFlags(path, address)[command](has)])
+  const get = (route) => fetch(`http://${address}${route}`)
+  try {
+    await until(`${command} is ready`, async () => child.ended || (await get('/-/ready')).ok, 50_000)
+    if (child.ended) throw new Error(child.log)
+    if (command === 'serve')
+      await until('a rule has a result', async () => (await (await get('/api/v1/query?query=r')).json()).data.result.length > 0, 30_000)
+    const text = await (await get('/metrics')).text()
+    return [...printed(child), ...Array.from(text.matchAll(/^# TYPE (\S+)/gm), ([, name]) => `metric ${name}`)]
+  } finally {
+    await child.stop('SIGKILL')
+    remove()
+  }
+}
+
+/** @param root of a checkout. */
+export async function publicInterface(root) {
+  const has = (path) => existsSync(join(root, path))
+  const servers = ['serve', 'alertmanager', 'pushgateway'].filter((command) => has(`src/cli/${command}`))
+  const commands = ['tool', 'amtool', 'sim', 'chaos'].filter((command) => has(`src/cli/${command}`))
+  if (has('src/cli/tool/cluster.ts')) commands.push('cluster')
+  const found = await Promise.all([
+    ...servers.map((command) => serverItems(root, command, has)),
+    ...commands.map((command) => commandItems(root, command)),
+  ])
+  return new Set([...found.flat(), ...packageItems(root), ...metricsInSources(root)])
+}
