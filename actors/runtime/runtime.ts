@@ -49,6 +49,8 @@ export class ActorRuntime {
         ['kind'],
       ),
       restarts: metrics.counter('promhive_actor_restarts_total', 'Restarts of actors after a failure.', ['kind']),
+      // Dashboards and rules that were written for earlier releases refer to it
+      snapshotFailures: metrics.counter('promhive_actor_snapshot_failures_total', 'Always 0, because actors save no snapshots.', ['kind']),
     }
   }
 
@@ -66,7 +68,8 @@ export class ActorRuntime {
 
   #shared(kind: string): ActorParts {
     const { clock, random, logger } = this.#parts
-    const { running, messages, refused, restarts } = this.#metrics
+    const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
+    snapshotFailures.labels(kind)
     const [taken, turnedAway, again] = [messages, refused, restarts].map((metric) => metric.labels(kind))
     return {
       clock,

@@ -49,6 +49,8 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
   readonly aggregator: Aggregator
   readonly instrument: I
   protected readonly hasExemplars: boolean
+  /** Called before each scrape. Declared as a method, because a subclass could not define a method in place of a property. It may be assigned as well. */
+  collect?(): unknown
   constructor(kind: MetricTypeName, config: MetricConfiguration<T, never>, make: (desc: Desc) => I) {
     if (!isObject(config)) throw new TypeError('constructor expected a config object')
     if (!config.help) throw new Error('Missing mandatory help parameter')
@@ -60,7 +62,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
     this.labelNames = config.labelNames ?? config.labels ?? []
     this.aggregator = config.aggregator ?? 'sum'
     // As a property, it overrides the method of a subclass
-    if (config.collect !== undefined) Object.assign(this, { collect: config.collect })
+    if (config.collect !== undefined) this.collect = config.collect
     this.hasExemplars = config.enableExemplars ?? false
     this.instrument = make(new Desc(kind, { name: config.name, help: config.help, labels: this.labelNames }, true))
     for (const registry of config.registers ?? [register]) {
@@ -70,7 +72,7 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
     }
   }
   update(): unknown {
-    return (this as { collect?: () => unknown }).collect?.()
+    return this.collect?.()
   }
   async get(): Promise<MetricObject> {
     await this.update()
@@ -175,8 +177,8 @@ export class Histogram<T extends string = string> extends PromMetric<T, Histogra
   }
   observe(value: number): void
   observe(labels: LabelValues<T>, value: number): void
-  observe(data: ObserveDataWithExemplar<T>): void
-  observe(first: LabelValues<T> | ObserveDataWithExemplar<T> | number, value?: number): void {
+  observe(data: Exemplar<T> & { value?: number }): void
+  observe(first: LabelValues<T> | Exemplar<T> | number, value?: number): void {
     if (!this.hasExemplars) return this.instrument.observe(first as LabelObject | number, value)
     const data = (isObject(first) ? first : { value: first }) as ObserveDataWithExemplar<T>
     this.instrument.observe((data.labels ?? {}) as LabelObject, data.value!, data.exemplarLabels)

@@ -15,7 +15,9 @@ export const openMetricsContentType: OpenMetricsContentType = 'application/openm
 
 export type Aggregator = 'omit' | 'sum' | 'first' | 'min' | 'max' | 'average'
 export type MetricTypeName = 'counter' | 'gauge' | 'histogram' | 'summary'
-export type MetricValue<T extends string = string> = { value: number; labels: Partial<Record<T, string | number>>; metricName?: string }
+/** A label with a known name may be missing, but every label that exists has a value. */
+type ValueLabels<T extends string> = Partial<Record<T, string | number>> & Record<string, string | number>
+export type MetricValue<T extends string = string> = { value: number; labels: ValueLabels<T>; metricName?: string }
 /** A metric with its values. Also sent between the processes of a cluster. */
 export type MetricObject = { name: string; help: string; type: MetricTypeName; aggregator: Aggregator; values: MetricValue[] }
 

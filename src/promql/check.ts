@@ -196,11 +196,7 @@ class Checker {
     if (type !== 'vector') {
       this.#problem(span, `expected type instant vector in call to function "info", got ${documentedType(type)}`)
     }
-    if (second.kind === 'selector' && second.name === '') {
-      // Without matchers, the second argument would have no effect
-      if (second.matchers.length === 0) this.#problem(second.span, 'data label selector must contain at least one label matcher')
-      return second
-    }
+    if (second.kind === 'selector' && second.name === '') return second
     const got = second.kind === 'selector' ? ', got vector selector instead' : ''
     this.#problem(second.span, `expected label selectors only${got}`)
     return null

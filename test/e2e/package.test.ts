@@ -35,6 +35,26 @@ const exporter = await startExporter({ name: 'x', version: '1', about: 'X', list
 await exporter.close()
 console.log(Object.keys(exporters).length < 20, typeof metricsHandler(registry), (await registry.text()) + (await register.metrics()))
 `
+/** Code that compiled against an earlier release. */
+const earlierProgram = `import { Gauge, Histogram, register, type MetricObjectWithValues, type MetricValue } from 'promhive/prom-client'
+
+const assigned = new Gauge({ name: 'assigned', help: 'A.', labelNames: ['a'] })
+assigned.collect = () => assigned.set({ a: 'b' }, 1)
+const bound = new Gauge({ name: 'bound', help: 'B.' })
+bound.collect = undefined
+bound.collect = async function (this: Gauge) { this.set(2) }
+class WithMethod extends Gauge { collect() { this.set(3) } }
+class WithProperty extends Gauge { collect = () => this.set(4) }
+new WithMethod({ name: 'method', help: 'M.' })
+new WithProperty({ name: 'property', help: 'P.' })
+const labels: Record<string, string | number> = (await assigned.get()).values[0].labels
+export const labelsOf = (value: MetricValue): Record<string, string | number> => value.labels
+export const some: MetricValue<'a' | 'b'> = { value: 1, labels: { a: 1 } }
+export const any: MetricValue = some
+export const labelOf = <T extends string>(metric: MetricObjectWithValues<MetricValue<T>>, name: T) => metric.values[0].labels[name]
+export const observe = (histogram: Histogram<'a'>, data: { value?: number }) => histogram.observe(data)
+console.log(labels, await register.metrics())
+`
 /** Each is refused, with this in the message. */
 const mistakes: readonly (readonly [code: string, message: string])[] = [
   [`requests.inc({ method: 'GET', cod: 200 })`, `'cod' does not exist`],
@@ -48,7 +68,14 @@ const mistakes: readonly (readonly [code: string, message: string])[] = [
 /** Compiles the program in a folder that has the package. @returns what the compiler says. */
 async function compile(folder: string, text: string): Promise<string> {
   writeFileSync(join(folder, 'program.ts'), text)
-  const options = { strict: true, module: 'nodenext', target: 'es2023', types: ['node'], typeRoots: [join(root, 'node_modules/@types')] }
+  const options = {
+    strict: true,
+
+    module: 'nodenext',
+    target: 'es2023',
+    types: ['node'],
+    typeRoots: [join(root, 'node_modules/@types')],
+  }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: options, files: ['program.ts'] }))
   const { stdout } = await run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', folder]).catch(
     (failed: { stdout: string }) => failed,
@@ -75,6 +102,12 @@ describe('the libraries', () => {
       for (const line of ['requests_total{method="GET",code="200"} 3', 'up_to{db="1"} 7', 'old{a="b"} 1'])
         expect(stdout).toContain(`\n${line}\n`)
     }
+  })
+
+  it('compile and run programs that were written for earlier releases', async () => {
+    expect(await compile(directory.path, earlierProgram)).toBe('')
+    const { stdout } = await run(process.execPath, [join(directory.path, 'program.js')])
+    for (const line of ['assigned{a="b"} 1', 'bound 2', 'method 3', 'property 4']) expect(stdout).toContain(`\n${line}\n`)
   })
 
   it('have their declarations where compilers look that do not know `exports`', () => {

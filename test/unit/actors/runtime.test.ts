@@ -94,6 +94,7 @@ describe('actor runtime', () => {
     expect(waits[4]).toBeLessThanOrEqual(100)
     expect(actor.restarts).toBe(5)
     expect(await value('promhive_actor_restarts_total')).toBe(5)
+    expect(await value('promhive_actor_snapshot_failures_total')).toBe(0)
     expect(actor.snapshot()!.context.count).toBe(10)
   })
 

@@ -261,7 +261,6 @@ const bad: [text: string, problem: string][] = [
   ['sum()', '1:1: no arguments for aggregate expression provided'],
   ['topk(5)', '1:1: wrong number of arguments for aggregate expression provided, expected 2, got 1'],
   ['histogram_quantiles(foo, "q")', '1:1: expected at least 3 argument(s) in call to "histogram_quantiles", got 2'],
-  ['info(foo, {})', '1:11: data label selector must contain at least one label matcher'],
   ['min_of(1)', '1:1: expected 2 argument(s) in call to "min_of", got 1'],
   ['sum by (a b) (foo)', '1:11: unexpected identifier "b" in grouping opts, expected "," or ")"'],
   ['sum by (5) (foo)', '1:9: unexpected number "5" in grouping opts, expected label'],
