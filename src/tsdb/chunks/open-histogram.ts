@@ -5,6 +5,7 @@
 //   chunk has buckets the sample lacks ─▶ if they are 0 so far (or gauge): the sample is widened, then appended; else a counter reset
 //   counter reset, other schema, zero threshold or bounds, gauge ⇄ counter, fresh after stale ─▶ a new chunk, its header says why
 import { assert } from '../../base/assert.ts'
+import { compact, equals } from '../../model/histogram-arithmetic.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { isStale } from '../../model/staleness.ts'
@@ -78,6 +79,17 @@ export class OpenHistogramChunk {
 
   get byteLength(): number {
     return (this.#samples.writer.position + 7) >>> 3
+  }
+
+  /** Whether the next sample needs a new chunk. The format counts samples in 16 bits, and the head records lengths of up to 16 MiB. */
+  isFull(samplesMax: number): boolean {
+    return this.count >= Math.min(samplesMax, 0xffff) || this.byteLength >= 1 << 20
+  }
+
+  /** Whether the newest sample is this histogram. Empty buckets do not count, because the chunk may have added some. */
+  endsWith(histogram: Histogram): boolean {
+    if (this.#lastStale || isStale(histogram.sum)) return this.#lastStale && isStale(histogram.sum)
+    return equals(compact(this.#last!), compact(histogram))
   }
 
   /** A copy of the chunk's data. */

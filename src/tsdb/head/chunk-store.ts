@@ -21,6 +21,11 @@ const unit = 16
 /** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
 export const chunkSpanMsMax = 0xffffffff
 
+/** Length of the aligned windows that no chunk leaves: that of blocks, or a fraction of it if a chunk cannot span so much time. */
+export function chunkWindowMs(blockMs: number): number {
+  return blockMs / 2 ** Math.max(0, Math.ceil(Math.log2(blockMs / chunkSpanMsMax)))
+}
+
 interface Segment {
   readonly shard: number
   readonly file: number

@@ -20,7 +20,7 @@ import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/sta
 import { chunkEncoding } from '../chunks/decode.ts'
 import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
-import { chunkSpanMsMax, type ChunkStore } from './chunk-store.ts'
+import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
 import { nextCapacity } from './columns.ts'
 import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'
@@ -94,7 +94,6 @@ export class Head {
   readonly arena = this.#open.arena
   /** Open histogram chunks, by series. */
   readonly #histograms = new Map<number, OpenHistogramChunk>()
-  /** Length of the aligned windows that no chunk leaves: that of blocks, or a fraction of it if a chunk cannot span so much time. */
   readonly #windowMs: number
   readonly #pairScratch: number[] = []
   /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
@@ -107,7 +106,7 @@ export class Head {
     this.chunks = chunks
     this.outOfOrder = new OutOfOrder(chunks)
     this.options = options
-    this.#windowMs = options.chunkRangeMs / 2 ** Math.max(0, Math.ceil(Math.log2(options.chunkRangeMs / chunkSpanMsMax)))
+    this.#windowMs = chunkWindowMs(options.chunkRangeMs)
   }
 
   // ---- series
@@ -249,6 +248,7 @@ export class Head {
 
   appendHistogram(series: number, time: number, histogram: Histogram, minValidMs: number): Outcome {
     const last = this.xor.times[series]!
+    if (time === last && this.#histograms.get(series)?.endsWith(histogram) === true) return outcome.unchanged
     if (time < minValidMs || !(Math.abs(time) < chunkTimeMax)) return outcome.outOfBounds
     if (time <= last) return time === last ? outcome.duplicate : outcome.outOfOrder
     if (this.xor.counts[series]! > 0) this.closeChunk(series)
@@ -256,8 +256,7 @@ export class Head {
     if (open !== undefined) for (const look of this.beforeHistogram) look(series, open)
     if (open === undefined) this.#histograms.set(series, OpenHistogramChunk.start(time, histogram, null))
     else if (
-      open.count >= Math.min(this.options.samplesPerChunk, histogramSamplesMax) ||
-      open.byteLength >= histogramBytesMax ||
+      open.isFull(this.options.samplesPerChunk) ||
       this.#leavesWindow(open.minTime, time) ||
       open.isFloat !== isFloatChunk(histogram)
     ) {
@@ -407,9 +406,7 @@ export class Head {
   /** Drops all samples of a series, as if it had just been created. */
   clearSamples(series: number): void {
     this.views.beforeRemoval()
-    if (this.#histograms.delete(series)) {
-      // its open chunk was the list
-    } else if (this.xor.counts[series]! > 0) this.#open.release(series)
+    if (!this.#histograms.delete(series) && this.xor.counts[series]! > 0) this.#open.release(series)
     this.#dropChunks(series, Infinity)
     this.xor.clear(series)
     this.xor.times[series] = -Infinity
@@ -600,7 +597,3 @@ export class Head {
 
 /** Number of series handled between two pauses. */
 const seriesPerStep = 8192
-/** A histogram chunk counts its samples in 16 bits. */
-const histogramSamplesMax = 0xffff
-/** A larger histogram chunk is closed, long before it reaches the 16 MiB that the chunk store can record as its length. */
-const histogramBytesMax = 1 << 20

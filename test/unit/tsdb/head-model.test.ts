@@ -224,6 +224,18 @@ it.each([100, 1200, ...(isLong ? [20_000] : [])])('histograms of %i buckets', (b
   twins.expect()
 })
 
+it('a histogram that is sent again is not an error, as in Prometheus', () => {
+  const twins = new Twins()
+  // The chunk adds an empty bucket to the second histogram
+  twins.histogram(0, 1, flatHistogram(2, 0))
+  twins.histogram(0, 2, flatHistogram(1, 5))
+  for (let round = 0; round < 2; round++) {
+    const outcomes = [5, 6].map((each) => twins.head.appendHistogram(0, 2, flatHistogram(1, each), -Infinity))
+    expect(outcomes).toEqual([outcome.unchanged, outcome.duplicate])
+    twins.restart()
+  }
+})
+
 // The time span of a chunk is stored in 32 bits, which are 49.7 days; 32 late samples make a chunk
 it.each([1000, dayMs, 2 * dayMs, 60 * dayMs])('late samples that are %i ms apart', (stepMs) => {
   const twins = new Twins()
