@@ -32,6 +32,12 @@ it('sends all that it stores', { timeout }, async () => {
   }
 })
 
+it('selects and sums thousands of series and native histograms, also after restarts', { timeout }, async () => {
+  const { broken, bulkReads } = await liveHive({ ...planOfLength(2), sizes: { series: 1_200, histograms: 20, buckets: 5 } })
+  expect(broken).toEqual([])
+  expect(bulkReads).toBeGreaterThan(50)
+})
+
 /** What else a seed decides changes with the program, so that one without a list of faults is hardly more than any other seed. */
 const tried = Object.entries(found).filter(([, { faults }]) => isLong || faults !== undefined)
 it.each(tried)('no longer: %s', { timeout }, async (_, { seed, isSending = false, hasAbsences = false, faults }) => {

@@ -3,7 +3,7 @@ import { Command, CommanderError, InvalidArgumentError } from 'commander'
 import { smallest } from '../../base/extremes.ts'
 import { printFault } from '../../server/simulation/faults.ts'
 import { liveHive, shrink, type HiveLife } from '../../server/simulation/hive-life.ts'
-import { natsAwayPlan, planOf } from '../../server/simulation/plan.ts'
+import { natsAwayPlan, planOf, sizesOf } from '../../server/simulation/plan.ts'
 
 /** Events are shown from this long before a broken promise until this long after it. */
 const shownSeconds = 15
@@ -15,6 +15,7 @@ type Options = Readonly<{
   hours: number
   natsAway: boolean
   sending: boolean
+  large: boolean
   events: boolean
   shrink: boolean
 }>
@@ -41,6 +42,7 @@ function parse(argv: readonly string[]): Options {
     .option('--hours <number>', 'hours of virtual time with faults; 0: about a minute', wholeNumber, 0)
     .option('--nats-away', 'the only fault is that all NATS servers are unavailable for an hour')
     .option('--sending', 'nodes also send their samples by remote write to a receiver, which is unavailable for a while')
+    .option('--large', 'every run has thousands of series and native histograms, instead of one in twenty')
     .option('--shrink', 'if a run fails, find the faults that are necessary for this')
     .option('--events', 'print all events')
     .allowExcessArguments(false)
@@ -51,6 +53,7 @@ function parse(argv: readonly string[]): Options {
     shrink: false,
     natsAway: false,
     sending: false,
+    large: false,
     ...program.parse(argv, { from: 'user' }).opts<Partial<Options>>(),
   } as Options
 }
@@ -63,12 +66,12 @@ export async function sim(argv: readonly string[]): Promise<number> {
     if (thrown instanceof CommanderError) return thrown.exitCode
     throw thrown
   }
-  const { seed: first, runs, hours, natsAway, sending, events: isWordy } = options
+  const { seed: first, runs, hours, natsAway, sending, large, events: isWordy } = options
   const startMs = performance.now()
   let failed = 0
   let written = 0
   for (let seed = first; seed < first + runs; seed++) {
-    const plan = { ...(natsAway ? natsAwayPlan(seed) : planOf(seed, hours)), isSending: sending }
+    const plan = { ...(natsAway ? natsAwayPlan(seed) : planOf(seed, hours)), isSending: sending, ...(large && { sizes: sizesOf(seed) }) }
     const life = await liveHive(plan)
     written += life.written
     if (isWordy) console.log(life.events.join('\n'))
@@ -81,7 +84,7 @@ export async function sim(argv: readonly string[]): Promise<number> {
       console.log(`seed ${seed}: it takes ${faults.length === 0 ? 'no fault' : 'these faults'}`)
       for (const fault of faults) console.log(`  at ${(fault.atMs / 1000).toFixed(1)} s ${printFault(fault)}`)
     }
-    const given = `${hours > 0 ? ` --hours ${hours}` : ''}${natsAway ? ' --nats-away' : ''}${sending ? ' --sending' : ''}`
+    const given = `${hours > 0 ? ` --hours ${hours}` : ''}${natsAway ? ' --nats-away' : ''}${sending ? ' --sending' : ''}${large ? ' --large' : ''}`
     console.log(`again, with all that happened: promhive sim --seed ${seed}${given} --events`)
   }
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)

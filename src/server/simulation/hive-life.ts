@@ -4,6 +4,7 @@
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { seededRng } from '../../base/rng.ts'
+import { BulkClient } from './bulk-client.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { calm, nodeNames, printFault, scheduleFaults } from './faults.ts'
 import { HiveWorld } from './hive-world.ts'
@@ -21,6 +22,8 @@ export type HiveLife = Readonly<{
   /** Number of samples that clients know to be acknowledged. */
   written: number
   reads: number
+  /** Number of results that the bulk client has checked; 0 in runs without sizes. */
+  bulkReads: number
 }>
 
 /** Removes one fault after the other, as long as a promise is still broken. */
@@ -41,6 +44,8 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
   calm(world)
   for (const fault of plan.faults) world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
   const workload = new Workload(world, rng.fork(), plan.outages, plan.snapshotEveryMs === undefined ? undefined : plan.endMs)
+  const bulk = plan.sizes === undefined ? null : new BulkClient(world, rng.fork(), plan.sizes)
+  if (plan.sizes !== undefined) world.say(`planned: sizes ${JSON.stringify(plan.sizes)}`)
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
   // The receiver is away while the first host is
   if (receiver !== null)
@@ -57,14 +62,17 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
-    appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver))])
+    bulk?.stop()
+    appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver, bulk))])
+    await bulk?.checkAfterRestarts()
   } catch (thrown) {
     broken.push({
       promise: `the simulation cannot go on: ${thrown instanceof Error ? thrown.stack : messageOf(thrown)}`,
       atMs: world.clock.monotonicMs(),
     })
   }
+  appendAll(broken, bulk?.broken ?? [])
   world.end()
   const written = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity).length
-  return { broken, events: world.log, written, reads: workload.reads }
+  return { broken, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
 }

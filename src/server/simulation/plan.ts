@@ -1,5 +1,6 @@
 // Plans a simulated run from a seed: when hosts fail, and which faults the hive has.
 import { seededRng } from '../../base/rng.ts'
+import type { Sizes } from './bulk-client.ts'
 import { hosts } from './configuration.ts'
 import { absenceKinds, drawFaults, laterKinds, type Fault } from './faults.ts'
 import type { Outage } from './workload.ts'
@@ -16,6 +17,8 @@ export type HivePlan = Readonly<{
   isSending?: boolean
   /** Given in runs with long absences: the logs then soon lack their oldest records, and queries read all samples. */
   snapshotEveryMs?: number
+  /** Given in runs in which a client writes many series and native histograms. */
+  sizes?: Sizes
 }>
 
 const firstFaultMs = 15_000
@@ -28,11 +31,22 @@ const absencesSeed = 0xab5e * 2 ** 32
 /** The share of seeds in which nodes are away for long enough to have their copies replaced. */
 const absencesShare = 0.1
 const absencesForMs = 180_000
+/** Sizes have their own random numbers, so that a seed plans the same faults with and without them. */
+const sizesSeed = 0x512e * 2 ** 32
+const sizesShare = 0.05
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
-  return seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  const plan = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  return seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
+}
+
+/** Draws each order of magnitude equally often, so that posting lists are on both sides of 256 and of 4,096 entries. */
+export function sizesOf(seed: number): Sizes {
+  const rng = seededRng(seed + sizesSeed).fork()
+  const between = (from: number, to: number): number => Math.round(from * (to / from) ** rng.next())
+  return { series: between(500, 12_000), histograms: between(10, 500), buckets: between(2, 100) }
 }
 
 /** The usual faults, and after them some long absences of nodes. */

@@ -1,8 +1,10 @@
 // Checks the promises from outside, once all faults have ended: by questions to the nodes, by the records of hosts, clients and the pager, and by the files on the disks.
 import { operations, type SeriesColumns } from '../../../actors/storage-shard/operations.ts'
 import { messageOf } from '../../base/errors.ts'
+import { printHistogram } from '../../model/histogram-text.ts'
 import { labelValue } from '../../model/labels.ts'
 import { isStale } from '../../model/staleness.ts'
+import type { BulkClient } from './bulk-client.ts'
 import { evaluationMs, hosts, intervalMs, ruleSeries, timeoutMs } from './configuration.ts'
 import { laterKinds, nodeNames, type FaultKind } from './faults.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
@@ -55,7 +57,13 @@ const pagingKinds: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmana
 const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], samplesMax: 1e9 }
 type Told = (promise: string, atMs?: number) => void
 
-export async function judge(world: HiveWorld, workload: Workload, plan: HivePlan, receiver: Receiver | null = null): Promise<Broken[]> {
+export async function judge(
+  world: HiveWorld,
+  workload: Workload,
+  plan: HivePlan,
+  receiver: Receiver | null = null,
+  bulk: BulkClient | null = null,
+): Promise<Broken[]> {
   const problems: Broken[] = []
   const tell: Told = (promise, atMs) => void problems.push({ promise, atMs: atMs ?? null })
   for (const line of world.log)
@@ -82,6 +90,7 @@ export async function judge(world: HiveWorld, workload: Workload, plan: HivePlan
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
   judgeSeries(series, tell)
   judgeClients(series, workload, endMs, tell)
+  bulk?.checkStored(series, endMs)
   judgeScrapes(series, workload, plan, { wallMs, endMs }, tell)
   judgeRules(series, world.log, plan, { wallMs, endMs }, tell)
   judgePages(workload, plan, tell)
@@ -322,7 +331,9 @@ function judgePages({ calls }: Workload, plan: HivePlan, tell: Told): void {
 /** Checks that all stored samples were sent once. */
 function judgeReceiver(series: readonly SeriesColumns[], { times: taken, mixed }: Receiver, wallMs: number, tell: Told): void {
   let isLacking = false
-  for (const { labels, times } of series) {
+  for (const { labels, times, histograms } of series) {
+    // Native histograms are not sent by default
+    if (histograms !== null) continue
     const known = taken.get(labels.join())
     const missing = [...times].filter((timeMs) => known?.has(timeMs) !== true)
     if (missing.length === 0) continue
@@ -348,12 +359,14 @@ async function judgeCopies(world: HiveWorld, nodes: readonly HiveNode[], endMs: 
 
 function printed(series: readonly SeriesColumns[]): string {
   return series
-    .map(
-      ({ labels, times, values }) =>
-        `${labels.join()} ${Array.from(times, (timeMs, i) => `${timeMs}=${isStale(values[i]!) ? 'stale' : values[i]}`).join()}`,
-    )
+    .map((one) => `${one.labels.join()} ${Array.from(one.times, (timeMs, i) => `${timeMs}=${printedValue(one, i)}`).join()}`)
     .sort()
     .join('\n')
+}
+
+function printedValue({ values, histograms }: SeriesColumns, i: number): string {
+  const histogram = histograms?.[i] ?? null
+  return isStale(values[i]!) ? 'stale' : histogram === null ? String(values[i]) : printHistogram(histogram)
 }
 
 function firstDifference(one: string, other: string): string {

@@ -1,0 +1,230 @@
+// A client that writes thousands of series and native histograms to a simulated hive, and checks selections and sums of them. Storage structures change
+// their form with their size, and the few series of the other clients never reach those forms.
+//
+//   bulk{all, group, id}                 written in every round
+//   churn{all, generation, id}           replaced by new series every second round
+//   latency{all, group, id}              native histograms
+import type { SeriesColumns } from '../../../actors/storage-shard/operations.ts'
+import { Cancel } from '../../base/cancel.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Rng } from '../../base/rng.ts'
+import type { SampleBatch } from '../../model/appender.ts'
+import { counterReset, type Histogram } from '../../model/histogram.ts'
+import { labelValue, type Labels } from '../../model/labels.ts'
+import type { HiveNode, HiveWorld } from './hive-world.ts'
+import type { Broken } from './workload.ts'
+
+/** Numbers of float series and of histogram series, and the buckets of each histogram. */
+export type Sizes = Readonly<{ series: number; histograms: number; buckets: number }>
+
+type Sample = Readonly<{ labels: Labels; value: number | Histogram }>
+/** One sample of every series. Queries must see a round that is readable; an acknowledged one may still be spooled. */
+type Round = { readonly number: number; readonly timeMs: number; isAcked: boolean; isReadable: boolean }
+
+const roundEveryMs = 10_000
+const retryMs = 2_000
+const timeoutMs = 10_000
+const groups = 7
+/** Time for a restarted node to rejoin the hive. */
+const rejoinMs = 15_000
+
+export class BulkClient {
+  readonly broken: Broken[] = []
+  /** Number of complete query results that were compared with the written samples. */
+  checked = 0
+  readonly #world: HiveWorld
+  readonly #rng: Rng
+  readonly #sizes: Sizes
+  readonly #rounds: Round[] = []
+  readonly #handles = new WeakMap<HiveNode, Map<string, number>>()
+  #isOver = false
+
+  constructor(world: HiveWorld, rng: Rng, sizes: Sizes) {
+    this.#world = world
+    this.#rng = rng
+    this.#sizes = sizes
+    void this.#write()
+    void this.#read()
+  }
+
+  stop(): void {
+    this.#isOver = true
+  }
+
+  /** Checks that the samples of the hive until `endMs` include all acknowledged rounds, and no value that was not written. */
+  checkStored(series: readonly SeriesColumns[], endMs: number): void {
+    const stored = new Map(series.map((one) => [one.labels.join(), one]))
+    for (const round of this.#rounds.filter(({ timeMs }) => timeMs <= endMs)) {
+      const wrong = this.#samplesOf(round).filter(({ labels, value }) => {
+        const found = stored.get(labels.join())
+        const at = found?.times.indexOf(round.timeMs) ?? -1
+        return at < 0 ? round.isAcked : printValue(found!.histograms?.[at] ?? found!.values[at]!) !== printValue(value)
+      })
+      if (wrong.length > 0)
+        this.#report(`${wrong.length} samples of round ${round.number} are lost or changed, such as ${wrong[0]!.labels.join()}`)
+    }
+  }
+
+  /** Restarts the nodes one after the other, so that they load their snapshots, and then queries each of them. To be called when all faults have ended. */
+  async checkAfterRestarts(): Promise<void> {
+    const world = this.#world
+    for (const { name } of world.nodes) {
+      await world.run(world.restartNode(name, () => {}))
+      await world.clock.advance(rejoinMs)
+    }
+    const acked = this.#rounds.filter(({ isAcked }) => isAcked)
+    if (acked.length === 0) return this.#report('no round of the bulk client was acknowledged')
+    for (const name of world.names) {
+      const node = world.node(name)
+      if (node === null) this.#report(`${name} does not serve after a restart`)
+      else for (const round of [acked[this.#rng.below(acked.length)]!, acked.at(-1)!]) await world.run(this.#query(node, round, true))
+    }
+  }
+
+  #report(promise: string): void {
+    this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
+  }
+
+  #samplesOf({ number }: Round): Sample[] {
+    const { series, histograms, buckets } = this.#sizes
+    const labelsOf = (name: string, id: number): Labels => ['__name__', name, 'all', 'yes', 'group', `${id % groups}`, 'id', `${id}`]
+    const churnOf = (id: number): Labels => ['__name__', 'churn', 'all', 'yes', 'generation', `${number >> 1}`, 'id', `${id}`]
+    return [
+      ...Array.from({ length: series }, (_, id) => ({
+        labels: id % 10 === 0 ? churnOf(id) : labelsOf('bulk', id),
+        value: id + number * (id % 3),
+      })),
+      ...Array.from({ length: histograms }, (_, id) => ({ labels: labelsOf('latency', id), value: histogramOf(id, number, buckets) })),
+    ]
+  }
+
+  /** Like remote write, repeats a round until a node responds. */
+  async #write(): Promise<void> {
+    const { clock } = this.#world
+    await clock.sleep(8_000)
+    while (!this.#isOver) {
+      const round: Round = { number: this.#rounds.length, timeMs: clock.nowMs(), isAcked: false, isReadable: false }
+      this.#rounds.push(round)
+      for (let isAnswered = false; !isAnswered && !this.#isOver;) {
+        const { nodes } = this.#world
+        const node = nodes[this.#rng.below(nodes.length)]
+        isAnswered = node !== undefined && (await Promise.race([this.#send(node, round), clock.sleep(timeoutMs).then(() => false)]))
+        await clock.sleep(isAnswered ? roundEveryMs : retryMs)
+      }
+    }
+  }
+
+  /** @returns false if the round must be sent again. */
+  async #send(node: HiveNode, round: Round): Promise<boolean> {
+    const { appender } = node.storage
+    const samples = this.#samplesOf(round)
+    const before = this.#handles.get(node) ?? new Map<string, number>()
+    const handles = new Map(samples.map(({ labels }) => [labels.join(), before.get(labels.join()) ?? appender.open(labels)]))
+    this.#handles.set(node, handles)
+    for (const [key, handle] of before) if (!handles.has(key)) appender.release(handle)
+    const result = await appender.append(batchOf(samples, handles, round.timeMs)).catch(() => null)
+    if (result === null) return false
+    // Samples that have become too old during the retries are rejected, as on a single server
+    if (result.outOfBounds + result.outOfOrder + result.tooOld > 0) return true
+    if (result.duplicate > 0)
+      this.#report(`${node.name} rejects ${result.duplicate} samples of round ${round.number}: ${result.firstError}`)
+    round.isAcked = true
+    round.isReadable ||= !result.pending
+    return true
+  }
+
+  async #read(): Promise<void> {
+    const { clock } = this.#world
+    while (!this.#isOver) {
+      await clock.sleep(roundEveryMs)
+      const { nodes } = this.#world
+      const node = nodes[this.#rng.below(nodes.length)]
+      const round = this.#rounds.findLast(({ isReadable }) => isReadable)
+      if (node !== undefined && round !== undefined) await Promise.race([this.#query(node, round, false), clock.sleep(timeoutMs)])
+    }
+  }
+
+  /** Compares sums by selectors with those of the written samples. @param isHealthy the node must respond, and without a warning about missing samples. */
+  async #query(node: HiveNode, round: Round, isHealthy: boolean): Promise<void> {
+    const samples = this.#samplesOf(round)
+    const group = `${this.#rng.below(groups)}`
+    const id = `${1 + 10 * this.#rng.below(this.#sizes.series / 10 - 1)}`
+    const selectors: Readonly<Record<string, string>>[] = [
+      { __name__: 'bulk', all: 'yes' },
+      { __name__: 'bulk', group },
+      { __name__: 'bulk', id },
+      { __name__: 'churn', generation: `${round.number >> 1}` },
+      { __name__: 'latency' },
+      { __name__: 'latency', all: 'yes', group },
+    ]
+    for (const selector of selectors) {
+      const pairs = Object.entries(selector)
+      const query = `sum({${pairs.map(([name, value]) => `${name}="${value}"`).join()}})`
+      const result = await node.roles.queries.ruleQuery(query, round.timeMs, new Cancel()).catch(messageOf)
+      if (typeof result === 'string' || result.lacks !== undefined) {
+        if (isHealthy) this.#report(`${node.name} cannot evaluate ${query}: ${typeof result === 'string' ? result : 'samples are missing'}`)
+        continue
+      }
+      this.checked++
+      const wanted = printSum(
+        samples.filter(({ labels }) => pairs.every(([name, value]) => labelValue(labels, name) === value)).map(({ value }) => value),
+      )
+      const got = printSum(result.labels.map((_, i) => result.histograms?.[i] ?? result.values[i]!))
+      if (got !== wanted) this.#report(`${node.name} returns ${got} for ${query} in round ${round.number}, instead of ${wanted}`)
+    }
+  }
+}
+
+function batchOf(samples: readonly Sample[], handles: ReadonlyMap<string, number>, timeMs: number): SampleBatch {
+  const handleOf = (labels: Labels): number => handles.get(labels.join())!
+  const floats = samples.filter(({ value }) => typeof value === 'number')
+  return {
+    length: floats.length,
+    handles: Uint32Array.from(floats, ({ labels }) => handleOf(labels)),
+    values: Float64Array.from(floats, ({ value }) => value as number),
+    times: null,
+    timeMs,
+    histograms: samples.flatMap(({ labels, value }) =>
+      typeof value === 'number' ? [] : [{ handle: handleOf(labels), timeMs, histogram: value }],
+    ),
+  }
+}
+
+/** A counter that gets another bucket in every third round. Series begin at different buckets. */
+function histogramOf(id: number, round: number, buckets: number): Histogram {
+  const positiveBuckets = Float64Array.from({ length: buckets + Math.floor(round / 3) }, (_, i) => 1 + ((id + i) % 5) * round)
+  const count = positiveBuckets.reduce((sum, bucket) => sum + bucket, 0)
+  return {
+    isFloat: id % 4 === 0,
+    schema: 2,
+    zeroThreshold: 0,
+    zeroCount: 0,
+    count,
+    sum: count * 2,
+    positiveSpans: [{ offset: id % 9, length: positiveBuckets.length }],
+    negativeSpans: [],
+    positiveBuckets,
+    negativeBuckets: new Float64Array(0),
+    customBounds: null,
+    counterReset: counterReset.unknown,
+  }
+}
+
+const printValue = (value: number | Histogram): string => printSum([value])
+
+/** Adds floats or histograms without the code of the server. The text does not depend on how buckets are divided into spans. */
+function printSum(values: readonly (number | Histogram)[]): string {
+  let [sum, count] = [0, 0]
+  const buckets: number[] = []
+  for (const value of values) {
+    sum += typeof value === 'number' ? value : value.sum
+    if (typeof value === 'number') continue
+    count += value.count
+    let [index, at] = [0, 0]
+    for (const { offset, length } of value.positiveSpans)
+      for (const end = (index += offset) + length; index < end; index++)
+        buckets[index] = (buckets[index] ?? 0) + value.positiveBuckets[at++]!
+  }
+  if (count === 0) return values.length === 0 ? 'nothing' : String(sum)
+  return `{count:${count} sum:${sum} ${buckets.flatMap((n, index) => (n === 0 ? [] : [`${index}:${n}`])).join(' ')}}`
+}
