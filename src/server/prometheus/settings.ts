@@ -1,6 +1,5 @@
 // Settings that follow from the command line, for several parts of the server.
 import { existsSync, readFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -12,6 +11,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { promqlFeatures } from '../../promql/features.ts'
 import { parseWebConfig } from '../../config/web-config.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
+import { absoluteExternalUrl } from '../external-url.ts'
 import type { LogLevel } from '../../ports/node/logger.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
 
@@ -144,15 +144,6 @@ function servesTls(path: string): boolean {
 }
 
 function externalUrlOf(flags: ServeFlags): string {
-  const given = flags['web.external-url']
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
-  const text =
-    given === ''
-      ? `${servesTls(flags['web.config.file']) ? 'https' : 'http'}://${hostname()}:${port}`
-      : given.startsWith('/')
-        ? `http://${hostname()}:${port}${given}`
-        : given
-  const url = parseHttpUrl(text)
-  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${given}: it is not a URL`)
-  return url.href.replace(/\/+$/, '')
+  return absoluteExternalUrl(flags['web.external-url'], { scheme: servesTls(flags['web.config.file']) ? 'https' : 'http', port })
 }

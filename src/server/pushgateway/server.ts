@@ -1,5 +1,4 @@
 // `promhive pushgateway` on a machine: pushed metrics, the persistence file, and the HTTP server.
-import { hostname } from 'node:os'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { MetricsRegistry, type MetricKind } from '../../base/metrics.ts'
@@ -8,6 +7,7 @@ import { pushgatewaySurface, type PushgatewayBackend } from '../../api/pushgatew
 import { pushgatewayFlagTexts, type PushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { Timer } from '../../ports/clock.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
+import { absoluteExternalUrl } from '../external-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
@@ -162,9 +162,6 @@ export class PushgatewayServer {
 }
 
 function externalUrlOf(flags: PushgatewayFlags): string {
-  const given = flags['web.external-url']
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9091'
-  const url = parseHttpUrl(given === '' ? `http://${hostname()}:${port}` : given)
-  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${given}: it is not a URL`)
-  return url.href.replace(/\/+$/, '')
+  return absoluteExternalUrl(flags['web.external-url'], { scheme: 'http', port })
 }

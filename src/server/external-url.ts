@@ -1,0 +1,25 @@
+// Completes --web.external-url for the server and the Pushgateway, whose originals accept more than absolute URLs.
+import { hostname } from 'node:os'
+import { PromhiveError } from '../base/errors.ts'
+import { parseHttpUrl } from '../ports/http-url.ts'
+
+/**
+ * Returns an absolute URL without a trailing slash.
+ * @param given '' or a path (`prom`, `/prom`) stands for that path on this machine.
+ * @param own how this program listens.
+ * @throws PromhiveError CONFIG_INVALID
+ */
+export function absoluteExternalUrl(given: string, own: Readonly<{ scheme: 'http' | 'https'; port: string }>): string {
+  const url = parseHttpUrl(completed(given, own.scheme, own.port))
+  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${given}: it is not a URL`)
+  return url.href.replace(/\/+$/, '')
+}
+
+function completed(given: string, scheme: string, port: string): string {
+  if (given.startsWith('//')) return `${scheme}:${given}`
+  // Go reads `name:9090/x` as a URL with the scheme `name` and no path, so Prometheus serves at the root.
+  const hostAndPort = /^[a-z][a-z0-9.-]*:\d+(?=\/|$)/i.exec(given)?.[0]
+  if (hostAndPort !== undefined) return `${scheme}://${hostAndPort}`
+  const hasScheme = /^[^/]*:/.test(given)
+  return hasScheme ? given : `${scheme}://${hostname()}:${port}/${given.replace(/^\//, '')}`
+}
