@@ -14,6 +14,7 @@ import { quote } from '../../src/model/labels.ts'
 import { staleNaN } from '../../src/model/staleness.ts'
 import type { SeriesCacheOptions } from '../remote/series-cache.ts'
 import { StartZeros } from '../remote/start-zeros.ts'
+import { WriteColumns } from '../remote/write-columns.ts'
 import { tooFarAhead, WriteDecoder } from '../remote/write-decoder.ts'
 import { addExplicit, addExponential, addNumbers, DeltaStreams } from './delta-streams.ts'
 import { readExemplars, type PointExemplar } from './exemplars.ts'
@@ -51,6 +52,8 @@ const infosMax = 1_000
 
 export class OtlpDecoder extends WriteDecoder {
   readonly zeros = new StartZeros()
+  /** The generated samples of target_info. They are appended separately, because their rejection is no rejection of a data point. */
+  readonly infos = new WriteColumns()
   readonly streams = new DeltaStreams()
   /** Data points of the last message that have a sum although their count is 0. */
   emptyWithSum = 0
@@ -98,6 +101,7 @@ export class OtlpDecoder extends WriteDecoder {
     this.#nowMs = nowMs
     this.streams.begin(nowMs)
     this.zeros.clear()
+    this.infos.clear()
     this.emptyWithSum = 0
     this.emptyMetrics = 0
     this.infiniteBounds = 0
@@ -385,8 +389,8 @@ export class OtlpDecoder extends WriteDecoder {
     const steps = Math.min(infosMax, Math.ceil((latestMs - this.#earliestMs) / stepMs))
     // if there are too many samples, the first ones are omitted
     const firstMs = Math.max(this.#earliestMs, latestMs - steps * stepMs)
-    for (let i = 0; i < steps; i++) this.columns.add(handle, Math.floor(firstMs + i * stepMs), 1)
-    this.columns.add(handle, latestMs, 1)
+    for (let i = 0; i < steps; i++) this.infos.add(handle, Math.floor(firstMs + i * stepMs), 1)
+    this.infos.add(handle, latestMs, 1)
   }
 }
 

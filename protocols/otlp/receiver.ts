@@ -108,14 +108,18 @@ export class OtlpReceiver {
     let rejected = points - pointsTaken
     const more = decoder.problemCount - problems.length
     try {
-      const appending = decoder.zeros.append(this.#parts.appender, decoder.columns)
+      const { appender } = this.#parts
+      // Batches of one resource may arrive in any order, so the storage often has a newer sample of target_info and rejects this one.
+      const infos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
+      const appending = decoder.zeros.append(appender, decoder.columns)
       decoder.releaseLoose()
-      const result = await appending
+      const [result] = await Promise.all([appending, infos])
       if (result !== null && result.firstError !== '') {
         problems.push(result.firstError)
         // the counts are of rejected samples, of which a histogram may have many
         const { outOfOrder, duplicate, outOfBounds, tooOld } = result
-        rejected = Math.min(points, rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld))
+        const rejectedMax = result.appended > 0 ? points - 1 : points
+        rejected = Math.min(rejectedMax, rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld))
       }
       this.#exemplarsOutOfOrder.inc(result?.exemplarsOutOfOrder ?? 0)
     } catch (thrown) {

@@ -39,6 +39,13 @@ function open(more: Partial<OtlpOptions> = {}) {
   return { appender, receiver, send }
 }
 
+/** The samples of the last request, which has a separate batch for target_info. */
+const written = ({ batches }: MemoryAppender): string[] =>
+  batches
+    .flat()
+    .map(({ series, value, timeMs }) => `${series} ${value}@${timeMs}`)
+    .sort()
+
 const resource = { 'service.name': 'shop', 'service.namespace': 'web', 'service.instance.id': 'i1', 'host.name': 'h' }
 const times = { startTimeUnixNano: nanos(nowMs - 60_000), timeUnixNano: nanos(nowMs) }
 const point = (value: number, of: Readonly<Record<string, unknown>> = {}, more: object = {}): object => ({ ...times, asInt: String(value), attributes: attributes(of), ...more }) // prettier-ignore
@@ -53,7 +60,7 @@ describe('OTLP', () => {
   it('names a resource by job and instance, and tells the rest in target_info', async () => {
     const { appender, send } = open()
     expect(await send(requestOf(resource, [sumOf('http.time', [point(7, { 'http.method': 'GET', ok: true, 'a.b': 1, a_b: 2.5 })])]))).toBe('200') // prettier-ignore
-    expect(appender.last()).toEqual([
+    expect(written(appender)).toEqual([
       `http_time_seconds_total{a_b="1;2.5", http_method="GET", ${id}, ok="true"} 7@${nowMs}`,
       `target_info{host_name="h", ${id}} 1@${nowMs}`,
     ])
@@ -61,7 +68,7 @@ describe('OTLP', () => {
     // the same series again, as protobuf
     const later = protobufOfJson(requestOf(resource, [sumOf('http.time', [point(9, { 'http.method': 'GET', ok: true, 'a.b': 1, a_b: 2.5 })])])) // prettier-ignore
     expect(await send(later, 'application/x-protobuf')).toBe('200')
-    expect([appender.opened, appender.batches[0]![0]!.value]).toEqual([opened, 9])
+    expect([appender.opened, appender.batches.at(-1)![0]!.value]).toEqual([opened, 9])
   })
 
   it.each<[string, Partial<OtlpOptions>, string[]]>([
@@ -74,7 +81,7 @@ describe('OTLP', () => {
   ])('%s', async (_, options, series) => {
     const { appender, send } = open(options)
     await send(requestOf(resource, [{ name: 't', unit: 's', gauge: { dataPoints: [point(1, { k: 'own' })] } }]))
-    expect(appender.last().map((line) => line.replace(/ \d+@\d+$/, ''))).toEqual(series)
+    expect(written(appender).map((line) => line.replace(/ \d+@\d+$/, ''))).toEqual(series)
   })
 
   const histogram = {
@@ -87,7 +94,7 @@ describe('OTLP', () => {
   it('makes series of a histogram, with exemplars at their buckets', async () => {
     const { appender, send } = open()
     await send(requestOf({ 'service.name': 'a' }, [histogram]))
-    expect(appender.last()).toEqual([
+    expect(written(appender)).toEqual([
       `h_bucket{job="a", le="+Inf"} 6@${nowMs}`,
       `h_bucket{job="a", le="1"} 1@${nowMs}`,
       `h_bucket{job="a", le="2.5"} 3@${nowMs}`,
@@ -104,7 +111,7 @@ describe('OTLP', () => {
       const { appender, send } = open({ keepIdentifyingResourceAttributes })
       await send(requestOf({ 'service.name': 'a' }, [{ name: 't', gauge: { dataPoints: [point(1, {})] } }]))
       const info = `target_info{job="a", service_name="a"} 1@${nowMs}`
-      expect(appender.last().filter((line) => line.startsWith('target_info'))).toEqual(keepIdentifyingResourceAttributes ? [info] : [])
+      expect(written(appender).filter((line) => line.startsWith('target_info'))).toEqual(keepIdentifyingResourceAttributes ? [info] : [])
     }
   })
 
@@ -120,7 +127,7 @@ describe('OTLP', () => {
       ).toBe('200')
       if (convertHistogramsToNhcb) expect(appender.histograms.map(({ count }) => count)).toEqual([3])
       else
-        expect(appender.last().filter((line) => line.includes('le='))).toEqual([
+        expect(written(appender).filter((line) => line.includes('le='))).toEqual([
           `h_bucket{job="a", le="+Inf"} 3@${nowMs}`,
           `h_bucket{job="a", le="1"} 2@${nowMs}`,
         ])
@@ -160,7 +167,7 @@ describe('OTLP', () => {
     const { appender, send } = open()
     const quantileValues = [{ quantile: 0.99, value: 0.5 }]
     await send(requestOf({ 'service.name': 'a' }, [{ name: 's', summary: { dataPoints: [{ ...times, count: 2, sum: 3, quantileValues, flags: 1 }] } }])) // prettier-ignore
-    expect(appender.last()).toEqual(['s_count{job="a"}', 's_sum{job="a"}', 's{job="a", quantile="0.99"}'].map((series) => `${series} stale@${nowMs}`)) // prettier-ignore
+    expect(written(appender)).toEqual(['s_count{job="a"}', 's_sum{job="a"}', 's{job="a", quantile="0.99"}'].map((series) => `${series} stale@${nowMs}`)) // prettier-ignore
   })
 
   it('refuses deltas, keeps them, or adds them up', async () => {
@@ -171,11 +178,11 @@ describe('OTLP', () => {
     const keeping = open({ deltas: 'keep' })
     await keeping.send(body(1, 9))
     await keeping.send(body(2, 8))
-    expect(keeping.appender.last()).toEqual([`d_seconds_total{job="a"} 2@${nowMs - 8}`])
+    expect(written(keeping.appender)).toEqual([`d_seconds_total{job="a"} 2@${nowMs - 8}`])
     const adding = open({ deltas: 'add up' })
     await adding.send(body(1, 9))
     await adding.send(body(2, 8))
-    expect(adding.appender.last()).toEqual([`d_seconds_total{job="a"} 3@${nowMs - 8}`])
+    expect(written(adding.appender)).toEqual([`d_seconds_total{job="a"} 3@${nowMs - 8}`])
     expect([await adding.send(body(4, 8)), adding.appender.batches]).toEqual(['200', []])
   })
 
@@ -192,7 +199,7 @@ describe('OTLP', () => {
         '\n',
       ),
     )
-    expect(appender.last()).toEqual([`good_seconds_total 1@${nowMs}`])
+    expect(written(appender)).toEqual([`good_seconds_total 1@${nowMs}`])
     expect(await send(requestOf({}, [{ name: 'none', gauge: { dataPoints: [] } }]))).toBe('200')
     expect(await send(new Uint8Array(3), 'text/plain')).toBe('400 unsupported content type: text/plain, supported: [application/json, application/x-protobuf]') // prettier-ignore
     expect(await send(new TextEncoder().encode('{"resourceMetrics":[{"resource":3}]}'))).toBe('400 cannot read the request: resourceMetrics.resource is not an object') // prettier-ignore
@@ -212,7 +219,7 @@ describe('OTLP', () => {
   it('bounds target_info of a request that spans years', async () => {
     const { appender, send } = open()
     await send(requestOf(resource, [sumOf('x', [point(1, {}, { timeUnixNano: '0' }), point(2, { a: 1 })])]))
-    const infos = appender.last().filter((line) => line.startsWith('target_info'))
+    const infos = written(appender).filter((line) => line.startsWith('target_info'))
     expect([infos.length, infos[0]!.split('@')[1]]).toEqual([1001, String(nowMs - 1000 * 150_000)])
   })
 
