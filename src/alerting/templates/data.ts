@@ -66,13 +66,13 @@ const dataJson = { Receiver: 'receiver', Status: 'status', Alerts: 'alerts', Not
 const timeOf = (moment: Moment): TimeValue =>
   new TimeValue(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), false, fixedZone(moment.offsetMinutes))
 
-function alertData(alert: NotifiedAlert): StructValue {
+function alertData(alert: NotifiedAlert, endsAt: Moment): StructValue {
   const fields = new Map<string, unknown>([
     ['Status', alert.status],
     ['Labels', keyValues(labelPairs(alert.labels))],
     ['Annotations', keyValues(labelPairs(alert.annotations))],
     ['StartsAt', timeOf(alert.startsAt)],
-    ['EndsAt', timeOf(shownEnd(alert))],
+    ['EndsAt', timeOf(endsAt)],
     ['GeneratorURL', alert.generatorUrl],
     ['Fingerprint', alert.fingerprint],
   ])
@@ -98,17 +98,30 @@ function commonLabels(sets: readonly Labels[]): Labels {
   return common
 }
 
-/** The data (dot) for all templates of this notification. */
-export function templateData(told: Told): StructValue {
+/** Fields of a data file that replace the calculated ones; null if the file lacks them. */
+export type WrittenFields = Readonly<{ status: string | null; commonLabels: Labels | null; commonAnnotations: Labels | null }>
+
+/**
+ * The data (dot) for all templates of this notification.
+ * @param written is given if the notification was read from a file, whose receiver and end times are already in their final form.
+ */
+export function templateData(told: Told, written?: WrittenFields): StructValue {
   const { alerts } = told
   const fields = new Map<string, unknown>([
-    ['Receiver', escapedReceiver(told.receiver)],
-    ['Status', statusOf(alerts)],
-    ['Alerts', new ListValue(alerts.map(alertData), 'template.Alerts', alertsMethods)],
+    ['Receiver', written === undefined ? escapedReceiver(told.receiver) : told.receiver],
+    ['Status', written?.status ?? statusOf(alerts)],
+    [
+      'Alerts',
+      new ListValue(
+        alerts.map((alert) => alertData(alert, written === undefined ? shownEnd(alert) : alert.endsAt)),
+        'template.Alerts',
+        alertsMethods,
+      ),
+    ],
     ['NotificationReason', told.reason],
     ['GroupLabels', keyValues(labelPairs(told.groupLabels))],
-    ['CommonLabels', keyValues(labelPairs(commonLabels(alerts.map(({ labels }) => labels))))],
-    ['CommonAnnotations', keyValues(labelPairs(commonLabels(alerts.map(({ annotations }) => annotations))))],
+    ['CommonLabels', keyValues(labelPairs(written?.commonLabels ?? commonLabels(alerts.map(({ labels }) => labels))))],
+    ['CommonAnnotations', keyValues(labelPairs(written?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations))))],
     ['RouteLabels', keyValues(labelPairs(told.routeLabels))],
     ['ExternalURL', told.externalUrl],
   ])

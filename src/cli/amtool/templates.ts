@@ -1,16 +1,17 @@
 // `template render`, and the templates of a configuration for other commands.
 import { decodeText } from '../../base/text-file.ts'
 import { PromhiveError, messageOf } from '../../base/errors.ts'
-import type { NotifiedAlert, Notification } from '../../alerting/notification.ts'
+import type { NotifiedAlert } from '../../alerting/notification.ts'
 import { openTemplates } from '../../alerting/templates/templates.ts'
 import type { OpenedTemplates } from '../../alerting/templates/templates.ts'
 import { templateData } from '../../alerting/templates/data.ts'
 import type { Told } from '../../alerting/templates/data.ts'
 import { labelsFromObject } from '../../model/labels.ts'
-import { momentOf, parseMoment, zeroMoment } from '../../model/moment.ts'
+import { momentOf } from '../../model/moment.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { CheckIo } from '../tool/check-io.ts'
 import type { Session } from './session.ts'
+import { readTemplateData } from './template-data.ts'
 
 /** The templates in the matching files, together with the default ones. */
 export function templatesOf(globs: readonly string[], io: CheckIo, clock: Clock): OpenedTemplates {
@@ -30,7 +31,7 @@ export type Rendering = Readonly<{ glob: readonly string[]; text: string; type: 
 export function renderTemplate({ glob, text, type, data }: Rendering, session: Session, clock: Clock): void {
   const opened = templatesOf(glob, session.io, clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
-  const dot = templateData(data === '' ? sampleNotification(clock.nowMs()) : readData(decodeText(session.io.readFile(data)), data))
+  const dot = data === '' ? templateData(sampleNotification(clock.nowMs())) : readTemplateData(decodeText(session.io.readFile(data)), data)
   const result = type === 'html' ? opened.templates.html(text, dot) : opened.templates.text(text, dot)
   if (result.kind === 'failed') throw new PromhiveError('BAD_REQUEST', result.message)
   session.io.write(result.text)
@@ -62,34 +63,5 @@ export function sampleNotification(nowMs: number): Told {
     ],
     reason: 'first notification',
     externalUrl: 'https://example.com',
-  }
-}
-
-type WrittenAlert = Readonly<{ status?: string; labels?: Record<string, string>; annotations?: Record<string, string>; startsAt?: string; endsAt?: string; generatorURL?: string; fingerprint?: string }> // prettier-ignore
-type WrittenData = Readonly<{ receiver?: string; alerts?: readonly WrittenAlert[]; groupLabels?: Record<string, string>; routeLabels?: Record<string, string>; externalURL?: string; notification_reason?: string }> // prettier-ignore
-
-/** Reads the body of a webhook request, which may be incomplete. What all alerts have in common is calculated. */
-function readData(text: string, path: string): Told {
-  let data: WrittenData
-  try {
-    data = JSON.parse(text) as WrittenData
-  } catch (thrown) {
-    throw new PromhiveError('BAD_REQUEST', `cannot read ${path}: ${messageOf(thrown)}`)
-  }
-  return {
-    receiver: data.receiver ?? '',
-    groupLabels: labelsFromObject(data.groupLabels ?? {}),
-    routeLabels: labelsFromObject(data.routeLabels ?? {}),
-    alerts: (data.alerts ?? []).map((alert) => ({
-      status: alert.status === 'resolved' ? 'resolved' : 'firing',
-      labels: labelsFromObject(alert.labels ?? {}),
-      annotations: labelsFromObject(alert.annotations ?? {}),
-      fingerprint: alert.fingerprint ?? '',
-      generatorUrl: alert.generatorURL ?? '',
-      startsAt: parseMoment(alert.startsAt ?? '') ?? zeroMoment,
-      endsAt: parseMoment(alert.endsAt ?? '') ?? zeroMoment,
-    })),
-    reason: (data.notification_reason ?? 'unknown') as Notification['reason'],
-    externalUrl: data.externalURL ?? '',
   }
 }

@@ -271,6 +271,32 @@ it('executes templates over the alerts of a webhook', async () => {
   ])
 })
 
+it.each([
+  [
+    '{{ .CommonLabels.severity }} {{ .CommonAnnotations.summary }}',
+    { commonLabels: { severity: 'critical' }, commonAnnotations: { summary: 'Disk is full' }, alerts: [{ labels: { alertname: 'Disk' } }] },
+    'critical Disk is full',
+  ],
+  ['{{ .CommonLabels }}', { commonLabels: {}, alerts: [{ labels: { a: 'b' } }] }, ''],
+  ['{{ .CommonLabels.a }}', { alerts: [{ labels: { a: 'b' } }] }, 'b'],
+  ['{{ .Status }} {{ .Receiver }}', { status: 'firing', receiver: 'team.a' }, 'firing team.a'],
+  ['{{ .Status }} {{ .CommonLabels.A }}', { Status: 'firing', CommonLabels: { A: 'b' } }, 'firing b'],
+  ['{{ (index .Alerts 0).EndsAt.Year }}', { alerts: [{ status: 'firing', endsAt: '2031-01-02T03:04:05Z' }] }, '2031'],
+  ['{{ .Status }}', { alerts: {} }, 'cannot read /data: alerts must be a list'],
+  [
+    '{{ .Status }}',
+    { alerts: [{ startsAt: 'noon' }] },
+    'cannot read /data: startsAt must be a time such as 2006-01-02T15:04:05Z, not "noon"',
+  ],
+])('renders %s with the data %j', async (text, data, expected) => {
+  const { out, result } = await run(
+    (session, { clock }) => renderTemplate({ glob: [], text, type: 'text', data: '/data' }, session, clock),
+    [],
+    { files: { '/data': JSON.stringify(data) } },
+  )
+  expect(result ?? out).toBe(expected)
+})
+
 it('explains decisions', async () => {
   const decision = {
     decision: 'silenced',
