@@ -2,7 +2,8 @@
 // this label. All other silences are tested for every alert.
 import { labelValue, type Labels } from '../model/labels.ts'
 import { pushTo } from '../base/multi-map.ts'
-import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
+import type { CompiledMatcher } from '../model/matching.ts'
+import { compileAlertMatcher } from './matching/compile.ts'
 import type { Silence } from './shared-state.ts'
 
 type Entry = Readonly<{ id: string; matchers: readonly CompiledMatcher[]; lists: readonly (readonly [Map<string, Entry[]>, string])[] }>
@@ -23,7 +24,7 @@ export class SilenceIndex {
     const entries = matcherSets
       .filter((set) => set.length > 0)
       .map((set) => {
-        const matchers = compileMatchers(set)
+        const matchers = set.map(compileAlertMatcher)
         const entry: Entry = { id, matchers, lists: this.#places(matchers) }
         return entry
       })

@@ -3,8 +3,9 @@
 import { messageOf } from '../../base/errors.ts'
 import { compareText, isLegacyLabelName, isUtf8Name, labelValue, quote, type Labels } from '../../model/labels.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
-import { compileMatcher, type CompiledMatcher } from '../../model/matching.ts'
+import type { CompiledMatcher } from '../../model/matching.ts'
 import { parseClassicMatcher, parseClassicMatchers, type ParsedMatchers } from './classic-matchers.ts'
+import { compileAlertMatcher } from './compile.ts'
 import { isReservedName, parseUtf8Matchers } from './utf8-matchers.ts'
 
 /** `--enable-feature=classic-mode`, `=utf8-strict-mode`, or neither. */
@@ -46,7 +47,7 @@ type Choice = Readonly<{ parsed: ParsedMatchers; warning: string | null }>
 function compile({ parsed, warning }: Choice): ReadMatchers {
   if (parsed.matchers === null) return { matchers: null, problem: parsed.problem, warning: null }
   try {
-    return { matchers: parsed.matchers.map(compileMatcher), problem: null, warning }
+    return { matchers: parsed.matchers.map(compileAlertMatcher), problem: null, warning }
   } catch (thrown) {
     return { matchers: null, problem: messageOf(thrown), warning: null }
   }

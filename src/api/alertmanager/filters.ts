@@ -23,7 +23,7 @@ export function receiverFilter({ receivers, matcherMode }: AlertmanagerBackend, 
   if (pattern === '' && matchers.length === 0) return () => true
   let regex: { test: (text: string) => boolean } = { test: () => true }
   try {
-    if (pattern !== '') regex = compileRegex(pattern, { anchored: true })
+    if (pattern !== '') regex = compileRegex(`^(?:${pattern})$`)
   } catch (thrown) {
     throw new PromhiveError('BAD_REQUEST', `failed to parse receiver param: ${messageOf(thrown)}`, {}, thrown)
   }

@@ -2,7 +2,8 @@
 import { messageOf } from '../../base/errors.ts'
 import { readMatchers, printMatcher, sortMatchers, type MatcherMode } from '../../alerting/matching/matchers.ts'
 import { isLegacyLabelName, quote } from '../../model/labels.ts'
-import { compileMatcher, type CompiledMatcher } from '../../model/matching.ts'
+import type { CompiledMatcher } from '../../model/matching.ts'
+import { compileAlertMatcher } from '../../alerting/matching/compile.ts'
 import { list, map, text } from '../schema.ts'
 import type { Schema } from '../schema.ts'
 
@@ -44,7 +45,7 @@ export const matchRegexMap = map(
   text({
     check(source) {
       try {
-        compileMatcher({ name: '', kind: '=~', value: source })
+        compileAlertMatcher({ name: '', kind: '=~', value: source })
         return null
       } catch (thrown) {
         return messageOf(thrown)
@@ -62,8 +63,8 @@ export function allMatchers(
   matchers: readonly CompiledMatcher[],
 ): readonly CompiledMatcher[] {
   const older = [
-    ...Object.entries(equal).map(([name, value]) => compileMatcher({ name, kind: '=', value })),
-    ...Object.entries(regex).map(([name, value]) => compileMatcher({ name, kind: '=~', value })),
+    ...Object.entries(equal).map(([name, value]) => compileAlertMatcher({ name, kind: '=', value })),
+    ...Object.entries(regex).map(([name, value]) => compileAlertMatcher({ name, kind: '=~', value })),
   ]
   return older.length === 0 ? matchers : Object.freeze(sortMatchers([...older, ...matchers]))
 }

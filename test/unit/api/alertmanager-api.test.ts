@@ -235,3 +235,41 @@ it('counts alerts and their groups under the names that rules and dashboards kno
   expect(valueOf('alertmanager_alerts_subscriber_channel_writes_total{subscriber="dispatcher"}')).toBe(taken)
   expect(valueOf('alertmanager_dispatcher_aggregation_group_limit_reached_total')).toBe(0)
 })
+
+it('a dot matches no line break in routes, inhibition rules, silences and filters', async () => {
+  const own = await startAlertmanager(`
+route:
+  receiver: base
+  routes:
+  - { matchers: ['v=~"l1.*"'], receiver: dot, continue: true }
+  - { match_re: { v: '.+' }, receiver: old-syntax, continue: true }
+  - { matchers: ['v!~"l1.l2"'], receiver: negated, continue: true }
+  - { matchers: ['v=~"(?s)l1.l2"'], receiver: flag }
+inhibit_rules: [{ source_matchers: [alertname=Source], target_matchers: ['v=~"(?i)L1.L2"'] }]
+receivers: [{name: base}, {name: dot}, {name: old-syntax}, {name: negated}, {name: flag}]
+`)
+  const labels = [{ alertname: 'Lines', v: 'l1\nl2' }, { alertname: 'Line', v: 'l1 l2' }, { alertname: 'Source' }]
+  await own.ask(
+    'POST',
+    '/api/v2/alerts',
+    labels.map((one) => ({ labels: one })),
+  )
+  const times = { startsAt: new Date(own.clock.nowMs()).toISOString(), endsAt: '2030-01-01T00:00:00Z' }
+  await own.ask('POST', '/api/v2/silences', {
+    matchers: [{ name: 'v', value: 'l1.l2', isRegex: true }],
+    ...times,
+    createdBy: 'a',
+    comment: 'b',
+  })
+  await own.clock.advance(1_000)
+  const found = async (filter: string) =>
+    (await own.ask('GET', `/api/v2/alerts?filter=${encodeURIComponent(filter)}`)).body.map(({ labels, receivers, status }) => [
+      labels.alertname,
+      receivers.map(({ name }) => name).join(),
+      status.silencedBy.length,
+      status.inhibitedBy.length,
+    ])
+  expect(await found('alertname=Lines')).toEqual([['Lines', 'negated,flag', 0, 0]])
+  expect(await found('v=~".+"')).toEqual([['Line', 'dot,old-syntax,flag', 1, 1]])
+  await own.close()
+})

@@ -1,0 +1,14 @@
+// Compiles matchers as Alertmanager does. Its `.` matches no line break, while that of PromQL does.
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatcher, type CompiledMatcher } from '../../model/matching.ts'
+import { compileRegex } from '../../model/regex.ts'
+
+/** @throws PromhiveError BAD_REQUEST if the pattern is invalid. */
+export function compileAlertMatcher(matcher: Matcher): CompiledMatcher {
+  const compiled = compileMatcher(matcher)
+  if (compiled.setMatches !== null) return compiled
+  // Both dialects agree on values without a line break, so these keep the fast paths of PromQL's matchers.
+  const matches = (value: string): boolean =>
+    value.includes('\n') ? compileRegex(`^(?:${matcher.value})$`).test(value) !== compiled.isNegative : compiled.matches(value)
+  return { ...compiled, matches, isAllMatch: false }
+}
