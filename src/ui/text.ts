@@ -84,11 +84,15 @@ export function shortNumber(value: number, digits = 4): string {
   return `${Number((value / 1000 ** power).toPrecision(digits))}${prefixes[power]!}`
 }
 
-/** Shortens long fractions in the text of a rule, because `{{ $value }}` prints 93.33333333333333. */
+/**
+ * Rounds unformatted floats in an annotation, because `{{ $value }}` prints 93.33333333333333. They are recognized by using all digits of a float.
+ * Other numbers may be versions, timestamps or identifiers, and stay as they are.
+ */
 export const shortened = (text: string): string =>
-  text.replace(/(?<![\w.])-?\d+\.\d{4,}(?![\w.]|-\d)/g, (number) =>
-    String(Number(Number(number).toPrecision(Math.max(4, number.replace(/^-|\..*/g, '').length)))),
-  )
+  text.replace(/(?<![\w./-])-?(\d+)\.\d{10,}(?![\w.]|-\d)/g, (number, whole: string) => {
+    const isFloat = number.replace(/^[-0.]+|\./g, '').length >= 16 && String(Number(number)) === number
+    return isFloat ? String(Number(Number(number).toPrecision(Math.max(4, whole.length)))) : number
+  })
 
 /** Labels of an axis, with as many digits as are needed to distinguish them. */
 export function tickTexts(ticks: readonly number[]): string[] {

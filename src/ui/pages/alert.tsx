@@ -13,7 +13,7 @@ import { sinceText } from '../parts/decisions.tsx'
 import { Button, Labels, Problem, State, WebLink } from '../parts/elements.tsx'
 import { columnsOf, type Point } from '../columns.ts'
 import { Plot, type Shade } from '../parts/plot.tsx'
-import { clockText, durationText, queryLink, shortened, shortNumber, type LabelSet } from '../text.ts'
+import { clockText, durationText, queryLink, shortNumber, type LabelSet } from '../text.ts'
 import { silenceLink, useAlertmanagers } from '../where-alertmanagers-are.ts'
 import { Before } from './parts/alert-before.tsx'
 import { useUnit } from '../use-unit.ts'
@@ -70,9 +70,7 @@ export default function AlertPage() {
       <p>
         <Labels labels={labels} without={['alertname']} />
       </p>
-      {['summary', 'description'].map(
-        (text) => alert?.annotations[text] !== undefined && <p key={text}>{shortened(alert.annotations[text])}</p>,
-      )}
+      {['summary', 'description'].map((text) => alert?.annotations[text] !== undefined && <p key={text}>{alert.annotations[text]}</p>)}
       {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}
       {rules.answer !== null && rule === undefined && <p class="empty">No rule has this name any more.</p>}
       {rule !== undefined && <Course unit={unit} rule={rule} labels={labels} sinceMs={since} />}

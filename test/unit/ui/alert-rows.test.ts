@@ -51,8 +51,10 @@ it.each([
 it.each([
   ['93.33333333333333% full', '93.33% full'],
   ['took 0.000123456789s', 'took 0.000123456789s'],
-  ['at 10.0.12345.6, version 1.20231', 'at 10.0.12345.6, version 1.202'],
-  ['1234567.891234 bytes, -0.55556 left', '1234568 bytes, -0.5556 left'],
+  ['at 10.0.12345.6, version 1.20231', 'at 10.0.12345.6, version 1.20231'],
+  ['1234567.891234 bytes, -0.5555555555555556 left', '1234567.891234 bytes, -0.5556 left'],
+  ['build 1.20231231235959 at 1700000000.123456', 'build 1.20231231235959 at 1700000000.123456'],
+  ['at 52.520008, 13.404954', 'at 52.520008, 13.404954'],
 ])('%j is shown as %j', (text, shown) => expect(shortened(text)).toBe(shown))
 
 it('tells which labels an alert shares with its siblings', () => {
