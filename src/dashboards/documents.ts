@@ -12,7 +12,7 @@ type Found = Readonly<{ name: string; folder: string; dashboard: Json | null }>
 
 /** @throws PromhiveError DECODE for a file without dashboards. */
 export function documentsOf(text: string, file: string): readonly Document[] {
-  const isYaml = /\.ya?ml$/.test(file)
+  const isYaml = /\.ya?ml$/i.test(file)
   const found: readonly Found[] = isYaml ? ofYaml(text, file) : [{ name: '', folder: '', dashboard: dashboardIn(parsed(text, file)) }]
   const good = found.flatMap(({ dashboard, ...rest }) => (dashboard === null ? [] : [{ ...rest, dashboard }]))
   if (good.length === 0) throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: there is none in it`)
@@ -64,7 +64,7 @@ function withoutDashboards(text: string): Readonly<{ short: string; blocks: read
   const lines = text.split('\n')
   for (let at = 0; at < lines.length; at++) {
     const line = lines[at]!
-    const key = /^( *)(\S+\.json["']?:) *\|[-+]?\s*$/.exec(line)
+    const key = /^( *)(\S+\.json["']?:) *\|[-+]?\s*$/i.exec(line)
     if (key === null) {
       short.push(line)
       continue
@@ -86,7 +86,7 @@ function ofResource(resource: Json, blocks: readonly string[], file: string): re
   const folder = textOf(recordOf(metadata['annotations'])['grafana_folder'])
   if (resource['kind'] !== 'ConfigMap') return [{ name: '', folder, dashboard: dashboardIn(resource) }]
   return Object.entries(recordOf(resource['data']))
-    .filter(([name]) => name.endsWith('.json'))
+    .filter(([name]) => /\.json$/i.test(name))
     .map(([name, text]) => ({
       name,
       folder,

@@ -218,7 +218,7 @@ function entryOf(
   // a dashboard without a uid gets one from the path of its file
   const uid =
     textOf(document.dashboard['uid']) ||
-    [path.replace(/\.[a-z]+$/, ''), document.name.replace(/\.json$/, '')].filter((part) => part !== '').join('/')
+    [path.replace(/\.[a-z]+$/i, ''), document.name.replace(/\.json$/i, '')].filter((part) => part !== '').join('/')
   const folder = document.folder || pathFolder
   const { title, tags, panels } = dashboardOf(document.dashboard, { uid, folder, isOwn })
   const shown = panels.filter(({ kind }) => kind !== 'row')

@@ -96,7 +96,7 @@ export class DashboardMaps {
   }
 
   #read({ metadata, data = {} }: RawConfigMap): DashboardMap {
-    const files = Object.fromEntries(Object.entries(data).filter(([name]) => name.endsWith('.json')))
+    const files = Object.fromEntries(Object.entries(data).filter(([name]) => /\.json$/i.test(name)))
     const bytes = Object.values(files).reduce((sum, text) => sum + text.length, 0)
     const isKept = this.#bytes + bytes <= this.#bytesMax
     return {

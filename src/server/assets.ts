@@ -50,7 +50,7 @@ export function userAssets(directory: string): AssetsBackend | null {
   return {
     find: async (path) => {
       const bytes = readBelow(directory, path)
-      return bytes === null ? null : { bytes, contentType: contentTypes[extname(path)] ?? 'application/octet-stream' }
+      return bytes === null ? null : { bytes, contentType: contentTypes[extname(path).toLowerCase()] ?? 'application/octet-stream' }
     },
   }
 }

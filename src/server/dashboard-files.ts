@@ -28,7 +28,7 @@ function filesBelow(directory: string, folder: string, depth: number): ReturnTyp
     try {
       const stat = statSync(join(directory, path))
       if (stat.isDirectory()) return depth < depthMax ? filesBelow(directory, path, depth + 1) : []
-      return /\.(json|ya?ml)$/.test(name) ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs}` }] : []
+      return /\.(json|ya?ml)$/i.test(name) ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs}` }] : []
     } catch {
       // The file was deleted meanwhile, or cannot be read
       return []

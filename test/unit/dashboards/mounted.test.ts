@@ -1,7 +1,7 @@
 // A mounted ConfigMap: files are links into a folder whose name begins with two dots, and all of them lead elsewhere at once when it changes.
 import { mkdirSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { DashboardLibrary } from '../../../src/dashboards/library.ts'
 import { dashboardFiles } from '../../../src/server/dashboard-files.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
@@ -41,4 +41,19 @@ it('follows the links when they change', async () => {
   rmSync(join(root, '..1'), { recursive: true })
   expect(await titles()).toEqual([['Behind', 'New'], []])
   expect((await library.open('a.json')).title).toBe('Behind')
+})
+
+it('reads files and keys of ConfigMaps whose extensions are in upper case', async () => {
+  const { path, remove: removeOwn } = temporaryDirectory()
+  onTestFinished(removeOwn)
+  writeFileSync(join(path, 'Shop.JSON'), JSON.stringify({ title: 'Shop', panels: [] }))
+  writeFileSync(join(path, 'maps.YAML'), 'kind: ConfigMap\ndata:\n  Orders.Json: |\n    {"title": "Orders", "panels": []}\n')
+  const library = new DashboardLibrary(
+    [dashboardFiles(path)],
+    [],
+    { list: async () => [] },
+    { monotonicMs: () => 0, sleep: async () => {} },
+  )
+  const { dashboards, problems } = await library.list(new Set(), async () => new Set())
+  expect([dashboards.map(({ uid }) => uid).sort(), problems]).toEqual([['Shop', 'maps/Orders'], []])
 })
