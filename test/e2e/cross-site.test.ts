@@ -203,4 +203,19 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     await page.getByRole('link', { name: 'Silences' }).click()
     await page.getByText('maintenance').waitFor()
   })
+
+  it('links to an Alertmanager that has its own users, and does not pass on its data', async () => {
+    await server.stop()
+    home.write('am-web.yml', `basic_auth_users: { bob: ${bcrypt.hashSync('other', 4)} }`)
+    server = await home.start(
+      `--alertmanager.config.file=${join(home.path, 'am.yml')}`,
+      `--alertmanager.web.config.file=${join(home.path, 'am-web.yml')}`,
+    )
+    const port = Number(new URL(server.url).port)
+    await page.goto(at(port, '/status'))
+    await page.getByRole('link', { name: 'Silences' }).click()
+    expect(await page.getByRole('link', { name: 'Open Silences there' }).getAttribute('href')).toBe(at(ports.alertmanager, '/silences'))
+    expect(await send(at(port, '/alertmanager/api/v2/silences'), { method: 'GET' })).toBe(404)
+    expect(server.log).not.toContain('Alertmanager has no password')
+  })
 })

@@ -21,9 +21,9 @@ afterAll(async () => {
 })
 
 const hasGo = spawnSync('go', ['version']).status === 0
-async function take(kind: string): Promise<string> {
-  const answer = await fetch(`${server.url}/debug/pprof/${kind}`)
-  expect(answer.status, kind).toBe(200)
+const take = async (kind: string): Promise<string> => stringsOf(await fetch(`${server.url}/debug/pprof/${kind}`))
+async function stringsOf(answer: Response): Promise<string> {
+  expect(answer.status, answer.url).toBe(200)
   const bytes = await answer.bytes()
   if (hasGo) {
     const path = join(home.path, 'profile.pb.gz')
@@ -35,18 +35,12 @@ async function take(kind: string): Promise<string> {
 }
 
 it('profiles the CPU time of all threads, one profile at a time', async () => {
-  const first = take('profile?seconds=1')
-  const start = Date.now()
-  while (Date.now() - start < 3000) {
-    const second = await fetch(`${server.url}/debug/pprof/profile?seconds=1`)
-    if (second.status === 500) {
-      expect(await second.text()).toBe('Could not enable profiling: cpu profiling already in use\n')
-      break
-    }
-    await second.bytes()
-  }
+  // Either request may arrive first.
+  const answers = await Promise.all([1, 2].map(() => fetch(`${server.url}/debug/pprof/profile?seconds=2`)))
+  const [taken, refused] = answers.toSorted((a, b) => a.status - b.status)
+  expect([refused.status, await refused.text()]).toEqual([500, 'Could not enable profiling: cpu profiling already in use\n'])
   // both threads, and the program's own functions by name and file
-  const strings = await first
+  const strings = await stringsOf(taken)
   for (const text of ['nanoseconds', 'main', 'worker-1', '.ts']) expect(strings).toContain(text)
 })
 

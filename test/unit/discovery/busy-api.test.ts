@@ -10,26 +10,26 @@ const json = (value: unknown) => ({ status: 200, body: new TextEncoder().encode(
 const nic = { properties: { primary: true, ipConfigurations: [{ properties: { privateIPAddress: '10.0.0.1' } }] } }
 
 it.each([
-  ['in seconds', () => ({ 'retry-after': '7' })],
-  ['as a date', (nowMs: number) => ({ 'retry-after': new Date(nowMs + 7_000).toUTCString() })],
-  ['in milliseconds', () => ({ 'x-ms-retry-after-ms': '7000' })],
-  ['not at all', () => ({})],
-])('1,000 machines of Azure are found at the first refresh; how long to wait is said %s', async (_, headers) => {
+  ['in seconds', () => ({ 'retry-after': '7' }), 7_000],
+  ['as a date', (nowMs: number) => ({ 'retry-after': new Date(nowMs + 7_000).toUTCString() }), 7_000],
+  ['in milliseconds', () => ({ 'x-ms-retry-after-ms': '7000' }), 7_000],
+  ['not at all', () => ({}), 500],
+])('1,000 machines of Azure are found at the first refresh; how long to wait is said %s', async (_, headers, firstWaitMs) => {
   const { network, ports, clock, logged } = discoveryBench()
   const machines = Array.from({ length: 1000 }, (__, i) => ({
     id: `/vm/${i}`,
     name: `vm${i}`,
     properties: { networkProfile: { networkInterfaces: [{ id: `/nic/${i}` }] } },
   }))
-  let [window, asked, refused] = [0, 0, 0]
+  let [window, asked] = [0, 0]
+  /** The times of the requests for each network interface. */
+  const requests = new Map<string, number[]>()
   network.serve('login.microsoftonline.com', () => json({ access_token: 't', expires_in: 3600 }))
   network.serve('management.azure.com', ({ url }) => {
     const now = Math.floor(clock.nowMs() / 5_000)
     if (now !== window) [window, asked] = [now, 0]
-    if (++asked > 100) {
-      refused++
-      return { status: 429, headers: headers(clock.nowMs()) }
-    }
+    if (url.pathname.startsWith('/nic/')) requests.set(url.pathname, [...(requests.get(url.pathname) ?? []), clock.nowMs()])
+    if (++asked > 100) return { status: 429, headers: headers(clock.nowMs()) }
     if (url.pathname.startsWith('/nic/')) return json(nic)
     return json({ value: url.pathname.endsWith('/virtualMachines') ? machines : [] })
   })
@@ -43,6 +43,9 @@ it.each([
   for (let i = 0; i < 280 && found.length === 0; i++) await clock.advance(1_000)
   expect(logged).toEqual([])
   expect(found[0]?.targets).toHaveLength(1000)
-  expect(refused).toBeGreaterThan(0)
+  const firstWaitsMs = [...requests.values()].filter((times) => times.length > 1).map(([first, second]) => second - first)
+  expect(firstWaitsMs.length).toBeGreaterThan(0)
+  // A date has only whole seconds.
+  expect(firstWaitsMs.filter((waitMs) => waitMs <= Math.max(0, firstWaitMs - 1_000) || waitMs > firstWaitMs)).toEqual([])
   mechanism.stop()
 })
