@@ -2,9 +2,10 @@
 // other packages.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { oldestNode } from '../../src/cli/node-version.js'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, root, ServerHome, type Server } from '../support/server.ts'
@@ -41,6 +42,23 @@ it('answers, what is loaded on demand included', async () => {
   const page = await (await fetch(`${server.url}/query`)).text()
   const script = /src="(assets\/main-[^"]+)"/.exec(page)
   expect((await fetch(`${server.url}/${script![1]}`)).headers.get('content-type')).toContain('javascript')
+})
+
+it('has the Kafka client with its WebAssembly, and needs no package for it', { timeout: 60_000 }, async () => {
+  let request = ''
+  const [brokerPort, port] = [await freePort(), await freePort()]
+  const broker = createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => (request += bytes.toString('latin1'))))
+  broker.listen(brokerPort, '127.0.0.1')
+  const kafka_outputs = [{ name: 'k', brokers: [`127.0.0.1:${brokerPort}`], topic: 't', client_id: 'my-client' }]
+  home.write('kafka.yml', JSON.stringify({ route: { receiver: 'r' }, receivers: [{ name: 'r' }], event_recorder: { kafka_outputs } }))
+  const flags = [`--config.file=${home.path}/kafka.yml`, `--storage.path=${home.path}/kafka`, `--web.listen-address=127.0.0.1:${port}`]
+  const child = new Process(node, [launcher, 'alertmanager', ...flags, '--cluster.listen-address=', '--enable-feature=event-recorder'])
+  onTestFinished(async () => {
+    await child.stop('SIGKILL')
+    broker.close()
+  })
+  await until('a request or an error', () => request !== '' || child.ended || child.log.includes('cannot be sent'), 50_000)
+  expect(request, child.log).toContain('my-client')
 })
 
 it('finds the code of all a start loads as the build has kept it', async () => {

@@ -1,6 +1,6 @@
 // Outputs of the event recorder: their options in the configuration, and the interface of an open output.
-import type { HttpClientOptions, TlsOptions } from '../../model/http-options.ts'
-import type { KafkaCodec } from '../../../protocols/kafka/messages.ts'
+import type { HttpClientOptions } from '../../model/http-options.ts'
+import type { KafkaProducerOptions } from '../../ports/kafka.ts'
 
 export type WebhookOutputOptions = Readonly<{
   name: string
@@ -16,20 +16,13 @@ export type WebhookOutputOptions = Readonly<{
   /** Limits of a batch. Null: a request for each event. */
   batch: Readonly<{ eventsMax: number; bytesMax: number; waitMs: number }> | null
 }>
-export type KafkaOutputOptions = Readonly<{
-  name: string
-  /** `host:port` of brokers, of which one has to answer. */
-  brokers: readonly string[]
-  topic: string
-  clientId: string
-  format: 'json' | 'protobuf'
-  /** Which brokers must have stored events before these count as delivered. */
-  acks: 'none' | 'leader' | 'all'
-  compression: KafkaCodec
-  /** Most events that wait. */
-  bufferSize: number
-  tls: TlsOptions | null
-}>
+export type KafkaOutputOptions = KafkaProducerOptions &
+  Readonly<{
+    name: string
+    format: 'json' | 'protobuf'
+    /** Most events that wait. */
+    bufferSize: number
+  }>
 /** Each `name` is from the configuration; '' if it has none. */
 export type EventOutputOptions = Readonly<{
   files: readonly Readonly<{ name: string; path: string }>[]

@@ -6,13 +6,13 @@ import type { MetricsRegistry } from '../../base/metrics.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Http } from '../../ports/http.ts'
+import type { OpenKafkaProducer } from '../../ports/kafka.ts'
 import type { OpenLineFile } from '../../ports/line-file.ts'
 import { randomId, type Random } from '../../ports/random.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { timestamp, type EventData } from './event-data.ts'
 import { FileOutput } from './file-output.ts'
-import type { Sockets } from '../../ports/sockets.ts'
-import { KafkaOutput, type Packers } from './kafka-output.ts'
+import { KafkaOutput } from './kafka-output.ts'
 import { noEventOutputs, type EventOutput, type EventOutputOptions, type KafkaOutputOptions } from './output.ts'
 import { WebhookOutput } from './webhook-output.ts'
 
@@ -22,9 +22,8 @@ export type RecorderParts = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   http: Http
-  sockets: Sockets
   openFile: OpenLineFile
-  pack: Packers
+  openKafka: OpenKafkaProducer
   /** Writes a text to standard output. */
   print: (text: string) => void
   /** Names this Alertmanager in every event. */
@@ -39,6 +38,7 @@ export class EventRecorder {
   readonly #bytes
   readonly #lost
   readonly #unproduced
+  readonly #retried
   readonly #groupIds = new WeakMap<AlertGroup, string>()
   #options = noEventOutputs
   #outputs: readonly EventOutput[] = []
@@ -52,6 +52,7 @@ export class EventRecorder {
       'output',
     ])
     this.#unproduced = metrics.counter('alertmanager_event_kafka_produce_errors_total', 'Events that a Kafka broker did not accept.', ['output', 'error_type']) // prettier-ignore
+    this.#retried = metrics.counter('promhive_alertmanager_event_kafka_retries_total', 'Failed attempts to send events to Kafka that are retried.', ['output', 'error_type']) // prettier-ignore
   }
 
   /** Opens the outputs of a new configuration. If one of them cannot be opened, all old outputs stay, so that no event reaches only some of the outputs. */
@@ -110,9 +111,12 @@ export class EventRecorder {
   }
 
   #kafka(options: KafkaOutputOptions): EventOutput {
-    const output: KafkaOutput = new KafkaOutput(options, this.#parts, (count, why, kind) => {
-      this.#unproduced.labels(output.name, kind).inc(count)
-      this.#parts.logger.warn({ output: output.name, count, err: why }, 'Events are lost')
+    const output: KafkaOutput = new KafkaOutput(options, this.#parts, {
+      onLost: (count, { kind, message }) => {
+        this.#unproduced.labels(output.name, kind).inc(count)
+        this.#parts.logger.warn({ output: output.name, count, err: message }, 'Events are lost')
+      },
+      onRetry: ({ kind }) => this.#retried.labels(output.name, kind).inc(),
     })
     return output
   }

@@ -39,7 +39,7 @@ export type AlertmanagerPorts = Readonly<{
   /** Further parts that receivers need. */
   receivers: Omit<ReceiverOpening, 'clock' | 'logger' | 'externalUrl'>
   /** Further parts that the event recorder needs. */
-  events: Pick<RecorderParts, 'openFile' | 'pack' | 'print' | 'instance'>
+  events: Pick<RecorderParts, 'openFile' | 'openKafka' | 'print' | 'instance'>
   /** Certificates of --cluster.tls-config; null: connections between peers are not encrypted. */
   clusterTls: GossipOptions['tls']
 }>
@@ -99,7 +99,6 @@ export async function openAlertmanager(
         random,
         metrics,
         http: ports.receivers.http,
-        sockets: ports.sockets,
         logger: logger.child({ component: 'eventrecorder' }),
         position: () => peer.position(),
       })

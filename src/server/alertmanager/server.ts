@@ -3,8 +3,6 @@
 //   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
 import { availableParallelism, hostname } from 'node:os'
-import { promisify } from 'node:util'
-import { gzip, zstdCompress } from 'node:zlib'
 import { alertmanagerSurface } from '../../api/alertmanager/alertmanager-api.ts'
 import { alertmanagerReads } from '../../api/alertmanager/reads.ts'
 import type { Handler } from '../../api/edge/routes.ts'
@@ -28,6 +26,7 @@ import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { nodeHttp } from '../../ports/node/http.ts'
+import { nodeKafkaProducer } from '../../ports/node/kafka.ts'
 import { openLineFile } from '../../ports/node/line-file.ts'
 import { nodeMail } from '../../ports/node/mail.ts'
 import { nodeProfiler } from '../../ports/node/profiler.ts'
@@ -125,7 +124,7 @@ export class AlertmanagerServer {
       },
       events: {
         openFile: openLineFile,
-        pack: { gzip: promisify(gzip), zstd: promisify(zstdCompress) },
+        openKafka: nodeKafkaProducer,
         print: (text) => process.stdout.write(text),
         instance: hostname(),
       },

@@ -364,7 +364,7 @@ export class HiveWorld {
         localZone: utc,
         environment: {},
       },
-      events: { openFile: unused, pack: { gzip: unused, zstd: unused }, print: unused, instance: name },
+      events: { openFile: unused, openKafka: unused, print: unused, instance: name },
       clusterTls: null,
     })
     place.end = this.network.serve(`${name}:9093`, async ({ body }) => {

@@ -1,26 +1,19 @@
 // What the event recorder writes, and where.
-import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { EventRecorder } from '../../../src/alerting/events/recorder.ts'
 import { recordedSilences } from '../../../src/alerting/events/recorded-silences.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { seededRng } from '../../../src/base/rng.ts'
 import { noEventOutputs, type WebhookOutputOptions } from '../../../src/alerting/events/output.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import { equals } from '../../../src/model/matcher.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { simulatedWire } from '../../../src/ports/simulated/sockets.ts'
 import { paging, peer } from '../../support/paging.ts'
 import { serviceWorld, type ServiceAnswer } from '../../support/receiver.ts'
 import { draft, openSilences } from '../../support/shared-state.ts'
 
-function recorder(
-  clock: Clock,
-  http = serviceWorld([{ status: 200 }], []).parts.http,
-  sockets = simulatedWire(clock, seededRng(1)).sockets('am-1'),
-) {
+function recorder(clock: Clock, http = serviceWorld([{ status: 200 }], []).parts.http) {
   const [files, printed, metrics]: [string[][], string[], MetricsRegistry] = [[], [], new MetricsRegistry()]
   const events = new EventRecorder({
     clock,
@@ -28,8 +21,7 @@ function recorder(
     logger: silentLogger,
     metrics,
     http,
-    sockets,
-    pack: { gzip: async (bytes) => gzipSync(bytes), zstd: async (bytes) => zstdCompressSync(bytes) },
+    openKafka: () => expect.unreachable(),
     openFile: () => {
       const lines: string[] = []
       files.push(lines)

@@ -1,0 +1,127 @@
+// Writes to Kafka. A library implements the protocol and the compressions. It is loaded with the first batch.
+import type { Broker, Producer } from '@platformatic/kafka'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { KafkaFailure, KafkaProducer, KafkaProducerOptions, KafkaRecord } from '../kafka.ts'
+import { CredentialFiles } from './http-files.ts'
+import { TlsSource } from './http-tls.ts'
+
+// Naming the exports lets the bundler leave out the library's consumer and schema registry
+const load = async () => {
+  const { Producer, compatibilityPartitioner } = await import('@platformatic/kafka')
+  return { Producer, compatibilityPartitioner }
+}
+type Client = Producer<Buffer, Buffer, Buffer, Buffer>
+
+const defaultPort = 9092
+/** Without acks, only fresh metadata shows that a partition has a new leader. */
+const metadataAgeMsMax = 5_000
+
+/** Errors of a broker that another attempt with the same batch would get again. */
+const permanentErrors = new Set([
+  'MESSAGE_TOO_LARGE', 'INVALID_TOPIC_EXCEPTION', 'RECORD_LIST_TOO_LARGE', 'TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_VERSION',
+  'UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_COMPRESSION_TYPE', 'INVALID_RECORD',
+]) // prettier-ignore
+
+/** @param timeoutMs for connecting, and for each request. */
+export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_000): KafkaProducer {
+  const { topic } = options
+  const tls = options.tls === null ? null : new TlsSource(options.tls, new CredentialFiles())
+  let client: Client | null = null
+  let isClosed = false
+  let abort = (): void => {}
+
+  async function connect(): Promise<Client> {
+    const { Producer, compatibilityPartitioner } = await load()
+    if (isClosed) throw closedError()
+    return (client = new Producer({
+      clientId: options.clientId,
+      bootstrapBrokers: addressesOf(options.brokers),
+      compression: options.compression,
+      partitioner: compatibilityPartitioner,
+      timeout: timeoutMs,
+      connectTimeout: timeoutMs,
+      requestTimeout: timeoutMs,
+      // The caller retries, and `send` below refreshes the metadata
+      retries: 0,
+      repeatOnStaleMetadata: false,
+      metadataMaxAge: Number.MAX_SAFE_INTEGER,
+      // Certificate files are read again for each client, so renewed ones are used after a failure
+      ...(tls !== null && { tls: tls.current().options }),
+    }))
+  }
+
+  async function attempt(key: Uint8Array, records: readonly KafkaRecord[]): Promise<KafkaFailure | null> {
+    let isProducing = false
+    try {
+      const producer = client ?? (await connect())
+      // For a topic without partitions, the library would throw in a socket's event handler, which ends the process
+      const { topics } = await producer.metadata({ topics: [topic], metadataMaxAge: metadataAgeMsMax })
+      if (!topics.get(topic)?.partitionsCount) return { kind: 'broker', message: `topic ${topic} has no partitions`, isPermanent: false }
+      isProducing = true
+      const shared = { topic, key: bufferOf(key) }
+      await producer.send({
+        acks: { none: 0, leader: 1, all: -1 }[options.acks],
+        messages: records.map(({ timeMs, value }) => ({ ...shared, value: bufferOf(value), timestamp: BigInt(Math.floor(timeMs)) })),
+      })
+      return null
+    } catch (thrown) {
+      return failureOf(thrown, isProducing)
+    }
+  }
+
+  function disconnect(): void {
+    if (client === null) return
+    const sockets = Array.from(client.connections, ([, connection]) => connection.socket)
+    client.close().catch(() => {})
+    client = null
+    // The library waits until unsent bytes have left, which they never do if the broker has stopped reading
+    for (const socket of sockets) setTimeout(() => socket?.destroy(), timeoutMs).unref()
+  }
+
+  return {
+    async send(key, records) {
+      const aborted = new Promise<KafkaFailure>((resolve) => (abort = () => resolve(failureOf(closedError(), false))))
+      const failure = await Promise.race([attempt(key, records), aborted])
+      if (failure !== null) disconnect()
+      return failure
+    },
+    close() {
+      isClosed = true
+      abort()
+      disconnect()
+    },
+  }
+}
+
+const closedError = (): Error => new PromhiveError('UNAVAILABLE', 'the producer is closed')
+const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+
+/** Leaves out addresses with an invalid port, for which the library would throw in an event handler. */
+function addressesOf(brokers: readonly string[]): Broker[] {
+  const addresses = brokers.map((broker) => {
+    const at = broker.endsWith(']') ? -1 : broker.lastIndexOf(':')
+    const host = (at < 0 ? broker : broker.slice(0, at)).replace(/^\[(.*)\]$/, '$1')
+    return { host, port: at < 0 ? defaultPort : Number(broker.slice(at + 1)) }
+  })
+  const valid = addresses.filter(({ port }) => Number.isInteger(port) && port > 0 && port < 65_536)
+  if (valid.length === 0) throw new PromhiveError('CONFIG_INVALID', `no broker has a valid port: ${brokers.join(', ')}`)
+  return valid
+}
+
+/** @param isProducing false for errors before the batch was sent, which are never its fault */
+function failureOf(thrown: unknown, isProducing: boolean): KafkaFailure {
+  const causes = rootCauses(thrown)
+  const message = [...new Set(causes.map(messageOf))].join('; ')
+  const refusals = causes.flatMap((cause) => (cause instanceof Error && 'apiId' in cause ? [String(cause.apiId)] : []))
+  if (refusals.length > 0) return { kind: 'broker', message, isPermanent: isProducing && refusals.some((id) => permanentErrors.has(id)) }
+  // The library has no codes for these two
+  const kind = message.startsWith('Unknown topic ') ? 'broker' : /\btimed out\b/.test(message) ? 'timeout' : 'network'
+  return { kind, message, isPermanent: false }
+}
+
+/** The library wraps errors several times, and only the innermost ones name the cause. */
+function rootCauses(thrown: unknown): unknown[] {
+  if (thrown instanceof AggregateError && thrown.errors.length > 0) return thrown.errors.flatMap(rootCauses)
+  const isWrapper = thrown instanceof Error && !(thrown instanceof PromhiveError) && thrown.cause !== undefined
+  return isWrapper ? rootCauses(thrown.cause) : [thrown]
+}
