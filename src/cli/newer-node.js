@@ -1,21 +1,40 @@
-// If the program was started with an old Node, runs it on a newer one that `npm install node@24`, or `npm ci` in a clone, has installed.
+// If the program was started with an old Node, runs it on a newer one that npm has installed beside it, or says how to install one.
 // This file runs on old versions, so it uses nothing newer than Node 18.
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { hasNodePackage, oldestNode } from './node-version.js'
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
+/** npm's package with the Node of this machine. Unlike the package `node`, it needs no install script. */
+const nodePackage = `node-linux-${process.arch}`
+
+/** @param {string} path */
+const quoted = (path) => (/^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`)
+
+/** The command that installs a Node where this program finds it, which depends on how Promhive was installed; null if there is none. */
+function installCommand() {
+  if (!hasNodePackage()) return null
+  const isLinux = process.platform === 'linux'
+  if (existsSync(join(root, 'package-lock.json'))) return isLinux ? `cd ${quoted(root)} && npm ci` : null
+  const owner = join(root, '../..')
+  if (existsSync(join(owner, 'package.json'))) return `cd ${isLinux ? quoted(owner) : `"${owner}"`} && npm install node@24`
+  // Without links, the command `node` of the machine stays as it is
+  const isGlobal = isLinux && basename(owner) === 'lib'
+  return isGlobal ? `npm install --global --prefix ${quoted(dirname(owner))} --no-bin-links ${nodePackage}@24` : null
+}
 
 /** @param {boolean} isLaunched Whether this process was itself started by this function, which means that the Node found was too old as well. */
 export async function runOnNewerNode(isLaunched) {
   // In the packages of a clone, or next to this package
-  const found = ['../../node_modules/.bin/node', '../../../node/bin/node']
-    .map((path) => fileURLToPath(new URL(path, import.meta.url)))
+  const found = ['node_modules/.bin/node', `../${nodePackage}/bin/node`, '../node/bin/node']
+    .map((path) => join(root, path))
     .find((path) => existsSync(path))
   if (found === undefined || isLaunched) {
-    const beside = hasNodePackage() ? ', or beside promhive with: npm install node@24' : ''
-    console.error(
-      `promhive needs Node ${oldestNode} or newer, and this is ${process.version}.\nInstall it from https://nodejs.org${beside}`,
-    )
+    const command = installCommand()
+    const other = command === null ? '' : `, or for Promhive alone with: ${command}`
+    console.error(`promhive needs Node ${oldestNode} or newer, and this is ${process.version}. Install it from https://nodejs.org${other}`)
     process.exit(2)
   }
   // The channel closes when this process is killed, so that the program notices it

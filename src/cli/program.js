@@ -22,7 +22,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
 const built = isBuilt(root)
 if (!built && !existsSync(new URL('serve/main.ts', import.meta.url))) {
   console.error(
-    'promhive: this package was installed from git without being built, because its install script was not allowed to run.\n' +
+    'promhive: this package was installed from git without being built, because its install script was not allowed to run. ' +
       'Install the file that `npm pack` makes in a checkout: it needs no script.',
   )
   process.exit(2)

@@ -197,6 +197,37 @@ describe.skipIf(process.env['LONG'] !== '1' || missing !== '')(`the package${mis
     },
   )
 
+  describe.each([20, 24])('globally, on Node %i', (major) => {
+    let env: NodeJS.ProcessEnv
+    beforeAll(async () => {
+      const bin = join(await install(`global-node-${major}`, [...byNpm, `node@${major}`]), 'node_modules/node/bin')
+      env = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
+    }, 900_000)
+
+    it.each(['a file', 'a git address'])(
+      'is installed from %s, and works or says what to install',
+      { timeout: 1_800_000 },
+      async (from) => {
+        const prefix = join(directory.path, `prefix ${major} ${from}`)
+        await run('npm', ['install', '--global', '--prefix', prefix, from === 'a file' ? file : `git+file://${root}`], { env })
+        const promhive = join(prefix, 'bin/promhive')
+        if (major === 20) {
+          const { code, stderr } = await run(promhive, ['--version'], { env }).catch((failed) => failed)
+          expect([code, stderr]).toEqual([2, expect.stringMatching(/^promhive needs Node .* with: npm install .*\n$/)])
+          await run('sh', ['-c', stderr.split('with: ')[1]], { env })
+        }
+        expect(readdirSync(join(prefix, 'bin'))).toEqual(['promhive'])
+        const port = await freePort()
+        const server = new Process(promhive, [`--storage.tsdb.path=${prefix}/data`, `--web.listen-address=127.0.0.1:${port}`], {
+          PATH: env['PATH']!,
+        })
+        running.push(server)
+        await until('it is ready', async () => (await fetch(`http://127.0.0.1:${port}/-/ready`)).ok, 120_000)
+        expect(await server.stop()).toBe(0)
+      },
+    )
+  })
+
   describe.each([22, 24, 26])('on Node %i', (major) => {
     const paths = { node: '', pnpm: '' }
     beforeAll(async () => {

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { hasNodePackage, isNewEnough, oldestNode } from '../node-version.js'
+import { localEnvironment } from './global-install.js'
 
 /** The version that all tests use. */
 const version = '24.21.0'
@@ -26,14 +27,10 @@ export function nodeFor(root) {
   if (!existsSync(program)) {
     console.error(`${tell} Node ${version} is being installed in ${home}.`)
     mkdirSync(home, { recursive: true })
-    // The npm that runs the build passes its settings as environment variables, among them --global
-    const env = Object.fromEntries(
-      Object.entries(process.env).filter(([key]) => !/^npm_config_(global|prefix|location|omit|include)/i.test(key)),
-    )
     const flags = ['--no-save', '--no-package-lock', '--no-audit', '--no-fund', '--prefix', home]
     const { status } = spawnSync('npm', ['install', ...flags, `${name}@${version}`], {
       cwd: home,
-      env,
+      env: localEnvironment(),
       stdio: ['ignore', 'inherit', 'inherit'],
     })
     if (status !== 0 || !existsSync(program)) {
