@@ -17,8 +17,9 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
   const tell = (message: FromHistory): void => port.send(message)
   const { config, configFile, options, userAgent } = setup
   const readConfig = (): string => (config === '' ? decodeText(ports.disk.read(configFile)) : config)
-  const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent })
-  const history = new History(options, { ...ports, bucket, logger: toldLogger(tell), listed: (status) => tell({ kind: 'status', status }) })
+  const logger = toldLogger(tell)
+  const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
+  const history = new History(options, { ...ports, bucket, logger, listed: (status) => tell({ kind: 'status', status }) })
   const handlers: Handlers = {
     list: async () => (await history.list(), null),
     read: (question, cancel) => history.read(question, cancel),

@@ -7,6 +7,7 @@ export const hmacSha256 = (key: string | Uint8Array, data: string | Uint8Array):
   createHmac('sha256', key).update(data).digest()
 /** For APIs whose signatures still require SHA-1. It is not secure by itself. */
 export const sha1 = (data: string): Uint8Array => createHash('sha1').update(data).digest()
+export const hmacSha1 = (key: string, data: string): Uint8Array => createHmac('sha1', key).update(data).digest()
 export const md5 = (data: Uint8Array): Uint8Array => createHash('md5').update(data).digest()
 
 export function hexOf(bytes: Uint8Array): string {

@@ -1,7 +1,7 @@
 // Buckets in Google's and Microsoft's clouds, with Thanos' configuration. Source: thanos-io/objstore providers/gcs.Config, providers/azure.Config.
 import { Secret } from '../base/secret.ts'
-import { cannotRepeat, checkBucketHttp, httpConfig, toBucketHttp } from './objstore-http.ts'
-import { bool, field, goDuration, int, secret, struct, text, type Report, type ValueOf } from './schema.ts'
+import { attemptsOf, bucketDuration, httpConfig, retryPolicy, toTransport, type RetryPolicy } from './objstore-http.ts'
+import { bool, field, int, secret, struct, text, type Report, type ValueOf } from './schema.ts'
 
 export type GcsOptions = Readonly<ReturnType<typeof gcsOptions>>
 
@@ -26,16 +26,16 @@ export const azureConfig = struct('azure.Config', {
   storage_connection_string: field(secret()),
   storage_create_container: field(bool(), true),
   container: field(text()),
-  endpoint: field(text(), 'blob.core.windows.net'),
+  endpoint: field(text()),
   user_assigned_id: field(text()),
   max_retries: field(int()),
   reader_config: field(struct('azure.ReaderConfig', { max_retry_requests: field(int()) })),
   pipeline_config: field(
     struct('azure.PipelineConfig', {
       max_tries: field(int()),
-      try_timeout: field(goDuration()),
-      retry_delay: field(goDuration()),
-      max_retry_delay: field(goDuration()),
+      try_timeout: field(bucketDuration()),
+      retry_delay: field(bucketDuration()),
+      max_retry_delay: field(bucketDuration()),
     }),
   ),
   http_config: field(httpConfig, httpConfig.defaults()),
@@ -48,9 +48,6 @@ const partBytesMin = 5 << 20
 export function checkGcs(value: ValueOf<typeof gcsConfig>, report: Report): void {
   if (value.bucket === '') report('bucket', 'missing Google Cloud Storage bucket name for stored blocks')
   if (value.use_grpc) report('use_grpc', 'this version of Promhive cannot use gRPC for a bucket')
-  if (value.max_retries !== 0) report('max_retries', cannotRepeat)
-  if (value.chunk_size_bytes !== 0 && value.chunk_size_bytes < partBytesMin) report('chunk_size_bytes', 'must be at least 5 MiB')
-  checkBucketHttp(value.http_config, report)
 }
 
 export function gcsOptions(value: ValueOf<typeof gcsConfig>) {
@@ -58,11 +55,9 @@ export function gcsOptions(value: ValueOf<typeof gcsConfig>) {
     bucket: value.bucket,
     /** The content of a key file; if empty, credentials are searched in the same places as by Google's own tools. */
     serviceAccount: value.service_account,
-    http: toBucketHttp(value.http_config),
-    /** The maximum wait for the answer to an upload. */
-    timeoutMs: value.http_config.response_header_timeout,
+    ...toTransport(value.http_config, retryPolicy(value.max_retries)),
     /** Larger objects are uploaded in parts of this size. */
-    partBytes: value.chunk_size_bytes || 16 << 20,
+    partBytes: Math.max(value.chunk_size_bytes || 16 << 20, partBytesMin),
   }
 }
 
@@ -79,18 +74,13 @@ export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): 
     report('user_assigned_id', 'user_assigned_id cannot be set together with storage_account_key, storage_connection_string or client_id')
   if (!connection.isEmpty && connected(connection) === null)
     report('storage_connection_string', 'needs AccountName and AccountKey, or BlobEndpoint and SharedAccessSignature')
-  if (value.max_retries !== 0) report('max_retries', cannotRepeat)
-  if (value.reader_config.max_retry_requests !== 0) report(['reader_config', 'max_retry_requests'], cannotRepeat)
-  for (const name of ['max_tries', 'try_timeout', 'retry_delay', 'max_retry_delay'] as const)
-    if (value.pipeline_config[name] !== 0) report(['pipeline_config', name], `${cannotRepeat}, and when`)
-  checkBucketHttp(value.http_config, report)
 }
 
 export function azureOptions(value: ValueOf<typeof azureConfig>) {
   const { storage_account: account, storage_account_key: accountKey, container, endpoint } = value
   const place = connected(value.storage_connection_string) ?? {
     account,
-    service: `https://${account}.${endpoint}`,
+    service: `https://${account}.${endpoint || 'blob.core.windows.net'}`,
     accountKey,
     signedQuery: new Secret(''),
   }
@@ -112,9 +102,24 @@ export function azureOptions(value: ValueOf<typeof azureConfig>) {
     /** The resource that tokens are requested for. */
     resource: value.msi_resource.replace(/\/+$/, '') || 'https://storage.azure.com',
     createsContainer: value.storage_create_container,
-    http: toBucketHttp(value.http_config),
-    /** The maximum wait for the answer to an upload. */
-    timeoutMs: value.http_config.response_header_timeout,
+    ...toTransport(value.http_config, azureRetries(value)),
+  }
+}
+
+/** `max_retries` is the default of the two other numbers. Despite its name, `max_tries` counts retries. */
+function azureRetries({
+  max_retries: retries,
+  pipeline_config: pipeline,
+  reader_config: reader,
+}: ValueOf<typeof azureConfig>): RetryPolicy {
+  const policy = retryPolicy(attemptsOf(pipeline.max_tries || retries))
+  const delayMs = pipeline.retry_delay || policy.delayMs
+  return {
+    ...policy,
+    readAttempts: Math.max(policy.readAttempts, attemptsOf(reader.max_retry_requests || retries)),
+    delayMs,
+    delayMsMax: pipeline.max_retry_delay || Math.max(delayMs, policy.delayMsMax),
+    attemptTimeoutMs: pipeline.try_timeout,
   }
 }
 

@@ -1,7 +1,7 @@
 // The file of --objstore.config-file, in Thanos' format. Source: thanos-io/objstore client.BucketConfig, providers/s3.Config, providers/filesystem.Config.
 import { quote } from '../model/labels.ts'
 import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
+import { parseYaml, type YamlNode } from '../yaml/tree.ts'
 import { directoryOf } from './config-files.ts'
 import {
   azureConfig,
@@ -88,18 +88,29 @@ const clouds: Readonly<Record<string, ReadCloud>> = {
   OBS: cloud('S3', obsConfig, checkObs, obsOptions),
 }
 
+/** For these types, Thanos ignores unknown keys in the section `config`. */
+const lenientTypes = ['COS', 'ALIYUNOSS', 'BOS', 'OCI', 'FILESYSTEM']
+
+/** With a configuration, `problems` are warnings about keys that are ignored. */
+type Parsed = Readonly<{ config: ObjstoreConfig | null; problems: readonly ConfigProblem[] }>
+
 /** Parses the text of such a file and finds all its problems at once. */
-export function parseObjstoreConfig(
-  source: string,
-  path: string,
-): Readonly<{ config: ObjstoreConfig; problems: readonly [] } | { config: null; problems: readonly ConfigProblem[] }> {
+export function parseObjstoreConfig(source: string, path: string): Parsed {
   const tree = parseYaml(source, path)
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
-  const refuse = (): { config: null; problems: readonly ConfigProblem[] } => ({ config: null, problems: reader.problems })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const { root } = tree
   const type = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'type')?.value : undefined
   const kind = type?.kind === 'scalar' && !isNull(type) ? type.text.toUpperCase() : ''
+  const readWith = (ignoreUnknown: boolean): Parsed =>
+    read(kind, root, type ?? root, new Reader(tree, { file: path, directory: directoryOf(path), ignoreUnknown }))
+  const strict = readWith(false)
+  const mayBeIgnored = lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
+  return strict.config === null && mayBeIgnored ? { config: readWith(true).config, problems: strict.problems } : strict
+}
+
+/** @param type the value of the key `type`, for the position of a problem. */
+function read(kind: string, root: YamlNode, type: YamlNode, reader: Reader): Parsed {
+  const refuse = (): Parsed => ({ config: null, problems: reader.problems })
   if (kind === 'FILESYSTEM') {
     const file = struct('client.BucketConfig', { ...common, config: field(filesystemConfig) })
     const value = file.read(root, reader, '')
@@ -112,11 +123,7 @@ export function parseObjstoreConfig(
     const config = readCloud(root, reader)
     return config === null ? refuse() : { config, problems: [] }
   }
-  reader.problem(
-    type?.at ?? root.at,
-    'type',
-    `bucket with type ${quote(kind)} is not supported: ${Object.keys(clouds).join(', ')} and FILESYSTEM are`,
-  )
+  reader.problem(type.at, 'type', `bucket with type ${quote(kind)} is not supported: ${Object.keys(clouds).join(', ')} and FILESYSTEM are`)
   return refuse()
 }
 

@@ -1,6 +1,6 @@
 // Buckets in Oracle's cloud and in OpenStack. Source: thanos-io/objstore providers/oci.Config, providers/swift.Config.
 import { quote } from '../model/labels.ts'
-import { cannotRepeat, checkBucketHttp, httpConfig, httpFields, toBucketHttp } from './objstore-http.ts'
+import { attemptsOf, httpConfig, httpFields, retryPolicy, toTransport } from './objstore-http.ts'
 import { bool, duration, field, goDuration, int, secret, struct, text, type Report, type ValueOf } from './schema.ts'
 
 export type OciOptions = Readonly<ReturnType<typeof ociOptions>>
@@ -68,12 +68,11 @@ export function checkOci(value: ValueOf<typeof ociConfig>, report: Report): void
     for (const name of ['tenancy_ocid', 'user_ocid', 'region', 'fingerprint', 'privatekey'] as const)
       if (value[name] === '' || (name === 'privatekey' && value[name].isEmpty)) report(name, 'missing: the provider raw needs it')
   if (value.part_size !== 0 && value.part_size < ociPartBytesMin) report('part_size', 'must be at least 10 MiB')
-  if (value.max_request_retries !== 0) report('max_request_retries', cannotRepeat)
-  if (value.request_retry_interval !== 0) report('request_retry_interval', cannotRepeat)
-  checkBucketHttp(value.http_config, report)
 }
 
 export function ociOptions(value: ValueOf<typeof ociConfig>) {
+  const delayMs = value.request_retry_interval * 1000
+  const retries = { ...retryPolicy(value.max_request_retries), ...(delayMs > 0 && { delayMs, delayMsMax: delayMs }) }
   return {
     bucket: value.bucket,
     /** `default` uses the same profile as Oracle's own tools. */
@@ -85,9 +84,7 @@ export function ociOptions(value: ValueOf<typeof ociConfig>) {
     passphrase: value.passphrase,
     /** '' for the region of the machine or the profile. */
     region: value.region,
-    http: toBucketHttp(value.http_config),
-    /** The maximum wait for the answer to an upload. */
-    timeoutMs: value.http_config.client_timeout,
+    ...toTransport(value.http_config, retries, { timeoutMs: value.http_config.client_timeout }),
     /** Larger objects are uploaded in parts of this size. */
     partBytes: Math.min(value.part_size || partBytesMax, partBytesMax),
   }
@@ -97,28 +94,22 @@ export function checkSwift(value: ValueOf<typeof swiftConfig>, report: Report): 
   if (value.container_name === '') report('container_name', 'missing')
   if (value.auth_url === '') report('auth_url', 'missing')
   const version = swiftVersion(value)
-  if (version !== 1 && version !== 3)
-    report('auth_version', `this version of Promhive cannot use version ${version} of the authentication; it can use 1 and 3`)
-  if (value.use_dynamic_large_objects)
-    report('use_dynamic_large_objects', 'this version of Promhive cannot write dynamic large objects; it writes static ones')
+  if (![1, 2, 3].includes(version)) report('auth_version', `there is no version ${version} of the authentication: 1, 2 and 3 are supported`)
   if (value.large_object_chunk_size <= 0) report('large_object_chunk_size', `${quote(String(value.large_object_chunk_size))} is not a size`)
-  if (value.retries !== 3) report('retries', cannotRepeat)
-  if (value.connect_timeout !== 10_000)
-    report('connect_timeout', 'this version of Promhive cannot use another connect_timeout than the default')
-  checkBucketHttp(value.http_config, report)
 }
 
 /** The version in the URL, if the setting is missing. */
 function swiftVersion({ auth_version: version, auth_url: url }: ValueOf<typeof swiftConfig>): number {
-  return version || Number(/\/v(\d)(\.\d+)?\/?$/.exec(url)?.[1] ?? 3)
+  return version || Number(/.*[^/]\/v(\d)(\.\d+)?(\/|$)/.exec(url)?.[1] ?? 3)
 }
 
 export function swiftOptions(value: ValueOf<typeof swiftConfig>) {
+  const hasDomain = [value.domain_id, value.domain_name, value.user_domain_id, value.user_domain_name].some((name) => name !== '')
   return {
     container: value.container_name,
     authUrl: value.auth_url,
     /** The version of the service that issues tokens. */
-    authVersion: swiftVersion(value) === 1 ? (1 as const) : (3 as const),
+    authVersion: swiftVersion(value) as 1 | 2 | 3,
     username: value.username,
     userId: value.user_id,
     password: value.password,
@@ -130,13 +121,16 @@ export function swiftOptions(value: ValueOf<typeof swiftConfig>) {
     projectId: value.project_id,
     projectName: value.project_name,
     projectDomainId: value.project_domain_id,
-    projectDomainName: value.project_domain_name,
+    projectDomainName: value.project_domain_name || (hasDomain ? '' : 'Default'),
     region: value.region_name,
     /** The container for the parts of large objects. */
     partsContainer: value.large_object_segments_container_name || value.container_name,
-    http: toBucketHttp(value.http_config),
-    /** The maximum wait for the answer to an upload. */
-    timeoutMs: value.timeout,
+    /** Whether a large object names the prefix of its parts, instead of listing them. */
+    isDynamic: value.use_dynamic_large_objects,
+    ...toTransport(value.http_config, retryPolicy(attemptsOf(value.retries)), {
+      timeoutMs: value.timeout,
+      connectTimeoutMs: value.connect_timeout,
+    }),
     /** Larger objects are uploaded in parts of this size. */
     partBytes: Math.min(value.large_object_chunk_size, partBytesMax),
   }

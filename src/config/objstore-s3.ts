@@ -1,30 +1,39 @@
 // Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config, cos.Config, oss.Config, bos.Config, obs.Config.
 import type { Secret } from '../base/secret.ts'
-import type { HttpClientOptions, SigV4Options } from '../model/http-options.ts'
+import type { SigV4Options } from '../model/http-options.ts'
 import { quote } from '../model/labels.ts'
-import { cannotRepeat, checkBucketHttp, httpConfig, toBucketHttp } from './objstore-http.ts'
+import { attemptsOf, httpConfig, retryPolicy, toTransport, type BucketTransport } from './objstore-http.ts'
 import { bool, field, int, map, secret, struct, text, type Report, type ValueOf } from './schema.ts'
 import { sigv4Config, toSigV4Options } from './sigv4-config.ts'
 
-export type S3Options = Readonly<{
-  /** The name for messages: `s3://bucket`. */
-  name: string
-  /** The URL of the bucket, with a trailing slash. */
-  url: string
-  account: SigV4Options
-  sessionToken: string
-  http: HttpClientOptions
-  /** The maximum wait for an answer. */
-  timeoutMs: number
-  /** Headers of uploads, for storage class and encryption. */
-  putHeaders: Readonly<Record<string, string>>
-  /** Larger objects are uploaded in parts of this size; 0: always as a whole. */
-  partBytes: number
-  /** Whether to list objects with version 1 of the API, which all services support. */
-  listsByMarker: boolean
-  /** The checksum of uploads. Only S3 and few others support CRC32C. */
-  checksum: 'crc32c' | 'md5'
-}>
+export type S3Options = BucketTransport &
+  Readonly<{
+    /** The name for messages: `s3://bucket`. */
+    name: string
+    /** The URL of the bucket, with a trailing slash. */
+    url: string
+    /** The bucket's name if it is part of the URL's host; otherwise ''. */
+    bucketInHost: string
+    /** Its region is '' if it has to be discovered. */
+    account: SigV4Options
+    /** The region in the endpoint's name; '' if there is none. */
+    likelyRegion: string
+    /** Whether a bucket in another region of AWS than its endpoint is reached by that region's host for both IPv4 and IPv6. */
+    dualStack: boolean
+    sessionToken: string
+    stsEndpoint: string
+    signatureVersion: 2 | 4
+    /** The file with the key for SSE-C; '' if it is not used. */
+    customerKeyFile: string
+    /** Headers of uploads, for storage class and encryption. */
+    putHeaders: Readonly<Record<string, string>>
+    /** Larger objects are uploaded in parts of this size; 0: always as a whole. */
+    partBytes: number
+    /** Whether to list objects with version 1 of the API, which all services support. */
+    listsByMarker: boolean
+    /** The checksum of uploads: in Content-MD5, or in the signature. */
+    checksum: 'md5' | 'sha256'
+  }>
 
 export const s3Config = struct('s3.Config', {
   bucket: field(text()),
@@ -64,29 +73,26 @@ const partBytesDefault = 64 << 20
 export function checkS3(value: ValueOf<typeof s3Config>, report: Report): void {
   if (value.bucket === '') report('bucket', 'no s3 bucket in config file')
   if (value.endpoint === '') report('endpoint', 'no s3 endpoint in config file')
-  else if (/[/\s]/.test(value.endpoint)) report('endpoint', `${quote(value.endpoint)} is a host and a port, without a scheme or a path`)
+  else if (/\/.|\s/.test(value.endpoint)) report('endpoint', `${quote(value.endpoint)} is a host and a port, without a scheme or a path`)
   if ((value.access_key === '') !== value.secret_key.isEmpty)
     report('access_key', 'access_key and secret_key belong together: one of them is missing')
   if (value.aws_sdk_auth && value.access_key !== '') report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
   if (!['', 'auto', 'path', 'virtual-hosted', 'virtual-host'].includes(value.bucket_lookup_type))
     report('bucket_lookup_type', `${quote(value.bucket_lookup_type)} is none of auto, path, virtual-hosted`)
   if (value.part_size !== 0 && value.part_size < partBytesMin) report('part_size', 'must be at least 5 MiB')
-  const cannot = (where: Parameters<Report>[0], what: string): void => report(where, `this version of Promhive cannot ${what}`)
-  if (value.signature_version2) cannot('signature_version2', 'sign requests with version 2 of the signature')
-  if (value.trace.enable) cannot('trace', 'log each request to the bucket')
   if (!['', 'v1', 'v2'].includes(value.list_objects_version))
     report('list_objects_version', `${quote(value.list_objects_version)} is neither v1 nor v2`)
-  if (value.sts_endpoint !== '') cannot('sts_endpoint', 'use an endpoint of STS from this file; set AWS_ENDPOINT_URL_STS instead')
-  if (value.max_retries !== 0) report('max_retries', cannotRepeat)
-  if (!['', 'SSE-S3', 'SSE-KMS'].includes(value.sse_config.type))
-    cannot(['sse_config', 'type'], `encrypt objects by ${value.sse_config.type}; it can use SSE-S3 and SSE-KMS`)
+  if (!['', 'SSE-S3', 'SSE-KMS', 'SSE-C'].includes(value.sse_config.type))
+    report(['sse_config', 'type'], `${quote(value.sse_config.type)} is none of SSE-S3, SSE-KMS, SSE-C`)
+  if (value.sse_config.type === 'SSE-C' && value.sse_config.encryption_key === '')
+    report(['sse_config', 'encryption_key'], 'must be set for SSE-C')
   if (value.sse_config.type === 'SSE-KMS' && value.sse_config.kms_key_id === '')
     report(['sse_config', 'kms_key_id'], 'must be set for SSE-KMS')
-  checkBucketHttp(value.http_config, report)
 }
 
 export function s3Options(value: ValueOf<typeof s3Config>): S3Options {
-  const { http_config: http, sse_config: sse, bucket, endpoint } = value
+  const { http_config: http, sse_config: sse, bucket } = value
+  const endpoint = value.endpoint.replace(/\/$/, '')
   const context = Object.keys(sse.kms_encryption_context).length === 0 ? '' : JSON.stringify(sse.kms_encryption_context)
   // the same rule as in minio-go: AWS and Google have a host name for each bucket, others may not
   const isInPath =
@@ -96,10 +102,15 @@ export function s3Options(value: ValueOf<typeof s3Config>): S3Options {
   return {
     name: `s3://${bucket}`,
     url: `${value.insecure ? 'http' : 'https'}://${isInPath ? `${endpoint}/${bucket}` : `${bucket}.${endpoint}`}/`,
-    account: accountOf(value.region || regionOf(endpoint), value.access_key, value.secret_key),
+    bucketInHost: isInPath ? '' : bucket,
+    account: accountOf(value.region, value.access_key, value.secret_key),
+    likelyRegion: regionOf(endpoint),
+    dualStack: !value.disable_dualstack,
     sessionToken: value.session_token.reveal(),
-    http: toBucketHttp(http),
-    timeoutMs: http.response_header_timeout,
+    stsEndpoint: value.sts_endpoint,
+    signatureVersion: value.signature_version2 ? 2 : 4,
+    customerKeyFile: sse.type === 'SSE-C' ? sse.encryption_key : '',
+    ...toTransport(http, retryPolicy(value.max_retries), { trace: value.trace.enable }),
     putHeaders: {
       ...Object.fromEntries(Object.entries(value.put_user_metadata).map(([name, text]) => [metadataHeader(name), text])),
       ...(sse.type === 'SSE-S3' && { 'x-amz-server-side-encryption': 'AES256' }),
@@ -111,27 +122,29 @@ export function s3Options(value: ValueOf<typeof s3Config>): S3Options {
     },
     partBytes: value.disable_multipart ? 0 : value.part_size || partBytesDefault,
     listsByMarker: value.list_objects_version === 'v1',
-    checksum: 'crc32c',
+    checksum: value.send_content_md5 ? 'md5' : 'sha256',
   }
 }
 
 const accountOf = (region: string, accessKey: string, secretKey: Secret): SigV4Options => ({
   ...toSigV4Options(sigv4Config.defaults()),
-  region: region || 'us-east-1',
+  region,
   accessKey,
   secretKey,
   serviceName: 's3',
 })
 
-/** AWS endpoints contain the region: `s3.eu-west-1.amazonaws.com`. Other services mostly accept AWS' first region. */
+/** AWS endpoints contain the region: `s3.eu-west-1.amazonaws.com`. */
 function regionOf(endpoint: string): string {
   return /^s3[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/.exec(endpoint)?.[1] ?? ''
 }
 
+const standardHeaders = ['content-type', 'cache-control', 'content-encoding', 'content-disposition', 'content-language', 'expires']
+
 /** Standard headers of S3 are sent unchanged; other names become user metadata. */
 function metadataHeader(name: string): string {
   const lower = name.toLowerCase()
-  const isKnown = lower.startsWith('x-amz-') || ['content-type', 'cache-control', 'content-encoding', 'content-disposition'].includes(lower)
+  const isKnown = lower.startsWith('x-amz-') || standardHeaders.includes(lower)
   return isKnown ? lower : `x-amz-meta-${lower}`
 }
 
@@ -152,8 +165,6 @@ export function checkCos(value: ValueOf<typeof cosConfig>, report: Report): void
   if (value.endpoint === '')
     for (const name of ['bucket', 'app_id', 'region'] as const) if (value[name] === '') report(name, `needs ${name}, or the whole endpoint`)
   if (value.endpoint !== '' && placeOf(value.endpoint) === null) report('endpoint', notAPlace(value.endpoint))
-  if (value.max_retries !== 0) report('max_retries', cannotRepeat)
-  checkBucketHttp(value.http_config, report)
 }
 
 export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
@@ -161,7 +172,7 @@ export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
   const { scheme, host } = placeOf(value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`)!
   const region = value.region || (/\.cos\.([a-z0-9-]+)\./.exec(host)?.[1] ?? '')
   const place = { name: `cos://${value.bucket || host.split('.')[0]}`, url: `${scheme}://${host}/` }
-  return relativeOf(place, accountOf(region, value.secret_id, value.secret_key), value.http_config)
+  return relativeOf(place, accountOf(region, value.secret_id, value.secret_key), value.http_config, value.max_retries)
 }
 
 /** Alibaba's Object Storage Service. */
@@ -222,15 +233,13 @@ export const obsConfig = struct('obs.Config', {
 export function checkObs(value: ValueOf<typeof obsConfig>, report: Report): void {
   checkNamed(value, report)
   checkKeys(value, report)
-  if (value.max_retries !== 0) report('max_retries', cannotRepeat)
-  checkBucketHttp(value.http_config, report)
 }
 
 export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsConfig>): S3Options {
   const { scheme, host } = placeOf(endpoint)!
   const region = /^obs\.([a-z0-9-]+)\./.exec(host)?.[1] ?? ''
   const place = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
-  return relativeOf(place, accountOf(region, value.access_key, value.secret_key), value.http_config)
+  return relativeOf(place, accountOf(region, value.access_key, value.secret_key), value.http_config, attemptsOf(value.max_retries))
 }
 
 type Place = Readonly<{ scheme: string; host: string }>
@@ -252,13 +261,23 @@ function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, 
   if (value.access_key === '' || value.secret_key.isEmpty) report('access_key', 'access_key or secret_key is missing')
 }
 
-function relativeOf(place: Pick<S3Options, 'name' | 'url'>, account: SigV4Options, http: ValueOf<typeof httpConfig>): S3Options {
+function relativeOf(
+  place: Pick<S3Options, 'name' | 'url'>,
+  account: SigV4Options,
+  http: ValueOf<typeof httpConfig>,
+  attempts = 0,
+): S3Options {
   return {
     ...place,
-    account,
+    bucketInHost: '',
+    account: { ...account, region: account.region || 'us-east-1' },
+    likelyRegion: '',
+    dualStack: false,
     sessionToken: '',
-    http: toBucketHttp(http),
-    timeoutMs: http.response_header_timeout,
+    stsEndpoint: '',
+    signatureVersion: 4,
+    customerKeyFile: '',
+    ...toTransport(http, retryPolicy(attempts)),
     putHeaders: {},
     partBytes: partBytesDefault,
     listsByMarker: true,

@@ -5,11 +5,11 @@ import { md5 } from '../base/digests.ts'
 import type { AzureOptions } from '../config/objstore-clouds.ts'
 import { azureTokens, type AzureIdentity } from '../discovery/azure/login.ts'
 import { readXml } from '../discovery/mechanisms/xml.ts'
-import type { HttpAnswer, HttpClient } from '../ports/http.ts'
+import type { HttpAnswer } from '../ports/http.ts'
 import { azureSignature } from './azure-signature.ts'
+import { BucketClient } from './bucket-client.ts'
 import {
   aheadMsOf,
-  askBucket,
   loginApi,
   queryText,
   rangeHeader,
@@ -31,7 +31,7 @@ export class AzureBucket implements Bucket {
   readonly #options: AzureOptions
   readonly #prefix: string
   readonly #ports: BucketPorts
-  readonly #client: HttpClient
+  readonly #client: BucketClient
   readonly #token: () => Promise<Record<string, string>>
   #aheadMs = 0
 
@@ -40,7 +40,7 @@ export class AzureBucket implements Bucket {
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports
-    this.#client = ports.http.client(options.http)
+    this.#client = new BucketClient(options, ports)
     const authorize = azureTokens(identityOf(options), `${options.resource}/.default`, 'https://login.microsoftonline.com', ports)
     const logins = loginApi(ports, options.http)
     this.#token = () => authorize(logins)
@@ -101,7 +101,7 @@ export class AzureBucket implements Bucket {
   /** @param verb for messages: `cannot ‹verb› azure://…`. */
   #ask(verb: string, asked: ObjectRequest): Promise<HttpAnswer> {
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
-    return askBucket(this.#ports.clock, { verb, what, send: () => this.#send(asked), mend: (code, answer) => this.#mend(code, answer) })
+    return this.#client.run({ verb, what, request: asked, send: () => this.#send(asked), mend: (code, answer) => this.#mend(code, answer) })
   }
 
   async #mend(code: string, answer: HttpAnswer): Promise<boolean> {

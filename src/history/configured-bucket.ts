@@ -17,7 +17,7 @@ export class ConfiguredBucket implements Bucket {
     this.#path = path
     this.#ports = ports
     this.#text = read()
-    this.#bucket = openBucket(objstoreConfigOf(this.#text, path), ports)
+    this.#bucket = this.#open(this.#text)
   }
 
   get name(): string {
@@ -25,35 +25,56 @@ export class ConfiguredBucket implements Bucket {
   }
 
   async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
+    const used = this.#bucket
+    let lastKey = Buffer.alloc(0)
     try {
-      yield* this.#bucket.list(...args)
+      for await (const page of used.list(...args)) {
+        if (page.length > 0) lastKey = Buffer.from(page.at(-1)!.key)
+        yield page
+      }
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID') || !(await this.#isChanged())) throw thrown
-      yield* this.#bucket.list(...args)
+      if (!this.#isReplaced(used, thrown)) throw thrown
+      for await (const page of this.#bucket.list(...args)) yield page.filter(({ key }) => Buffer.compare(Buffer.from(key), lastKey) > 0)
     }
   }
 
   get(...args: Parameters<Bucket['get']>): Promise<Uint8Array> {
-    return this.#bucket.get(...args)
+    return this.#run((bucket) => bucket.get(...args))
   }
   put(...args: Parameters<Bucket['put']>): Promise<void> {
-    return this.#bucket.put(...args)
+    return this.#run((bucket) => bucket.put(...args))
   }
   remove(key: string): Promise<void> {
-    return this.#bucket.remove(key)
+    return this.#run((bucket) => bucket.remove(key))
   }
   close(): Promise<void> {
     return this.#bucket.close()
   }
 
-  async #isChanged(): Promise<boolean> {
+  async #run<T>(operation: (bucket: Bucket) => Promise<T>): Promise<T> {
+    const used = this.#bucket
+    try {
+      return await operation(used)
+    } catch (thrown) {
+      if (!this.#isReplaced(used, thrown)) throw thrown
+      return operation(this.#bucket)
+    }
+  }
+
+  /** Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that failed, possibly from a concurrent request. */
+  #isReplaced(used: Bucket, thrown: unknown): boolean {
+    if (used !== this.#bucket) return true
+    if (!(thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID')) return false
     const text = this.#read()
     if (text === this.#text) return false
-    const next = openBucket(objstoreConfigOf(text, this.#path), this.#ports)
-    const before = this.#bucket
-    this.#bucket = next
+    this.#bucket = this.#open(text)
     this.#text = text
-    await before.close()
+    // resolves when the requests in progress have ended, which this one need not wait for
+    void used.close()
     return true
+  }
+
+  #open(text: string): Bucket {
+    return openBucket(objstoreConfigOf(text, this.#path, this.#ports.logger), this.#ports)
   }
 }

@@ -1,8 +1,10 @@
 // A bucket in Google Cloud Storage. Its XML API has the protocol of S3 with Google's tokens. Source: cloud.google.com/storage/docs/xml-api/reference-methods.
+import { crc32c } from '../base/crc32c.ts'
 import type { GcsOptions } from '../config/objstore-clouds.ts'
 import { googleLogin } from '../discovery/google/login.ts'
+import { BucketClient } from './bucket-client.ts'
 import { loginApi, type BucketPorts } from './bucket-requests.ts'
-import { crc32cText, S3Bucket } from './s3-bucket.ts'
+import { S3Bucket } from './s3-bucket.ts'
 
 const scope = 'https://www.googleapis.com/auth/devstorage.read_write'
 
@@ -13,16 +15,14 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
   const logins = loginApi(ports, http)
   const dialect = {
     name: `gs://${bucket}`,
-    url: `https://storage.googleapis.com/${bucket}/`,
-    client: ports.http.client({ ...login.http, ...http }),
+    url: () => `https://storage.googleapis.com/${bucket}/`,
+    client: new BucketClient({ ...options, http: { ...login.http, ...http } }, ports),
     timeoutMs,
     partBytes,
     putHeaders: {},
-    partsHeaders: {},
+    contentHeaders: {},
     listsByMarker: false,
-    checksum: crc32cText,
-    checksumHeaders: (sum: string) => ({ 'x-goog-hash': `crc32c=${sum}` }),
-    checksumElement: () => '',
+    checksumHeaders: (body: Uint8Array) => ({ 'x-goog-hash': `crc32c=${crc32cText(body)}` }),
     sign: async ({ headers }: Readonly<{ headers: Readonly<Record<string, string>> }>) => ({
       'user-agent': ports.userAgent,
       ...headers,
@@ -30,5 +30,11 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
     }),
     mend: () => false,
   }
-  return new S3Bucket(dialect, options.prefix, ports.clock)
+  return new S3Bucket(dialect, options.prefix)
+}
+
+export function crc32cText(body: Uint8Array): string {
+  const bytes = new Uint8Array(4)
+  new DataView(bytes.buffer).setUint32(0, crc32c(body))
+  return Buffer.from(bytes).toString('base64')
 }

@@ -9,10 +9,11 @@ import type { OciOptions } from '../config/objstore-oci-swift.ts'
 import { OciLogin, type OciIdentity } from '../discovery/oci/login.ts'
 import { ociUrl } from '../discovery/oci/regions.ts'
 import type { Api } from '../discovery/mechanisms/api.ts'
-import type { HttpAnswer, HttpClient } from '../ports/http.ts'
+import type { HttpAnswer } from '../ports/http.ts'
+import { BucketClient } from './bucket-client.ts'
 import {
   aheadMsOf,
-  askBucket,
+  completed,
   loginApi,
   queryText,
   rangeHeader,
@@ -33,7 +34,7 @@ export class OciBucket implements Bucket {
   readonly #options: OciOptions
   readonly #prefix: string
   readonly #ports: BucketPorts
-  readonly #client: HttpClient
+  readonly #client: BucketClient
   readonly #login: OciLogin
   readonly #logins: Api
   readonly #region: string
@@ -46,7 +47,7 @@ export class OciBucket implements Bucket {
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports
-    this.#client = ports.http.client(options.http)
+    this.#client = new BucketClient(options, ports)
     this.#logins = loginApi(ports, options.http)
     const { identity, region } = identityOf(options, ports)
     this.#login = new OciLogin(identity, ports)
@@ -89,7 +90,8 @@ export class OciBucket implements Bucket {
         partsToCommit.push({ partNum, etag: headers['etag'] ?? '' })
       }
       const body = utf8Bytes(JSON.stringify({ partsToCommit }))
-      await this.#ask('write', { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs }, 'u')
+      const committing = this.#ask('write', { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs }, 'u')
+      await completed(committing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted
       await this.#ask('remove', { method: 'DELETE', key, query: { uploadId } }, 'u').catch(() => {})
@@ -114,7 +116,7 @@ export class OciBucket implements Bucket {
     const object = asked.key === '' ? '' : `/${encodeURIComponent(this.#prefix + asked.key)}`
     const url = `${await this.#bucketUrl()}/${folder}${object}`
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
-    return askBucket(this.#ports.clock, { verb, what, send: () => this.#send(url, asked), mend: (_, answer) => this.#mend(answer) })
+    return this.#client.run({ verb, what, request: asked, send: () => this.#send(url, asked), mend: (_, answer) => this.#mend(answer) })
   }
 
   async #send(url: string, asked: ObjectRequest): Promise<HttpAnswer> {
@@ -135,10 +137,12 @@ export class OciBucket implements Bucket {
     if (this.#url === null) {
       const region = this.#region || (await this.#login.region(this.#logins))
       const service = `${ociUrl('objectstorage', region, this.#ports.environment)}/n`
-      const send = (): Promise<HttpAnswer> => this.#send(`${service}/`, { method: 'GET', key: '' })
-      const { body } = await askBucket(this.#ports.clock, {
+      const request = { method: 'GET', key: '' } as const
+      const send = (): Promise<HttpAnswer> => this.#send(`${service}/`, request)
+      const { body } = await this.#client.run({
         verb: 'find',
         what: this.name,
+        request,
         send,
         mend: (_, answer) => this.#mend(answer),
       })

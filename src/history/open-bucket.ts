@@ -11,10 +11,13 @@ import { s3Bucket } from './s3-bucket.ts'
 import { SwiftBucket } from './swift-bucket.ts'
 
 /** @throws PromhiveError CONFIG_INVALID with all problems and their positions. */
-export function objstoreConfigOf(source: string, path: string): ObjstoreConfig {
+export function objstoreConfigOf(source: string, path: string, logger?: BucketPorts['logger']): ObjstoreConfig {
   const { config, problems } = parseObjstoreConfig(source, path)
-  if (config !== null) return config
-  throw new PromhiveError('CONFIG_INVALID', `cannot use the bucket of ${path}:\n${problems.map(printProblem).join('\n')}`)
+  if (config === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use the bucket of ${path}:\n${problems.map(printProblem).join('\n')}`)
+  for (const problem of problems)
+    logger?.warn({ problem: printProblem(problem) }, 'an unknown setting of the bucket is ignored, as in Thanos')
+  return config
 }
 
 export function openBucket(config: ObjstoreConfig, ports: BucketPorts): Bucket {

@@ -7,35 +7,34 @@ import { hexOf, md5 } from '../base/digests.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { parseJsonText } from '../base/text-file.ts'
 import type { SwiftOptions } from '../config/objstore-oci-swift.ts'
-import type { Api } from '../discovery/mechanisms/api.ts'
-import { openstackLogin } from '../discovery/openstack/login.ts'
-import type { HttpAnswer, HttpClient } from '../ports/http.ts'
-import {
-  askBucket,
-  loginApi,
-  queryText,
-  rangeHeader,
-  requestTo,
-  wholePart,
-  type BucketPorts,
-  type ObjectRequest,
-} from './bucket-requests.ts'
+import type { HttpAnswer } from '../ports/http.ts'
+import { BucketClient } from './bucket-client.ts'
+import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './bucket-requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { inParallel } from './in-parallel.ts'
+import { swiftLogin, type SwiftLogin } from './swift-login.ts'
 
 const partsFolder = 'segments/'
 const pageObjects = 1_000
 
-/** The account's URL, without a slash at its end, and a token for it. */
-type Access = Readonly<{ url: string; token: string }>
-type Listed = readonly Readonly<{ name?: string; bytes?: number }>[]
+/** The list of an object's parts is no larger than this. */
+const manifestBytesMax = 2 << 20
+const sizeRequestsAtOnce = 8
+
+/** `slo_etag` is only listed by servers that also list the right size of a static large object. */
+type Listed = Readonly<{ name: string; bytes?: number; hash?: string; last_modified?: string; slo_etag?: string }>
+
+const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
 
 export class SwiftBucket implements Bucket {
   readonly name: string
   readonly #options: SwiftOptions
   readonly #prefix: string
   readonly #ports: BucketPorts
-  readonly #client: HttpClient
-  readonly #access: (isRefused: boolean) => Promise<Access>
+  readonly #client: BucketClient
+  readonly #access: SwiftLogin
+  /** By key: the real sizes of objects that may be manifests. */
+  readonly #sizes = new Map<string, Readonly<{ version: string; sizeBytes: number }>>()
   #isRefused = false
 
   constructor(options: SwiftOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
@@ -43,23 +42,61 @@ export class SwiftBucket implements Bucket {
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports
-    this.#client = ports.http.client(options.http)
-    const logins = loginApi(ports, options.http)
-    this.#access = options.authVersion === 1 ? firstLogin(options, logins) : keystoneLogin(options, ports, logins)
+    this.#client = new BucketClient(options, ports)
+    this.#access = swiftLogin(options, ports)
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
+    const gone = new Set([...this.#sizes.keys()].filter((key) => key.startsWith(prefix)))
+    for await (const page of this.#pages(this.#options.container, this.#prefix + prefix, signal)) {
+      const listed = page
+        .filter(({ name }) => !name.startsWith(partsFolder))
+        .map((one) => ({ ...one, name: one.name.slice(this.#prefix.length) }))
+      const sizes = new Map<string, number | null>()
+      await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.name, await this.#sizeOf(one, signal)))
+      for (const { name } of listed) gone.delete(name)
+      yield listed.flatMap(({ name: key }) => (sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)! }]))
+    }
+    for (const key of gone) this.#sizes.delete(key)
+  }
+
+  async *#pages(container: string, prefix: string, signal?: Cancellation): AsyncIterable<readonly Listed[]> {
     let marker = ''
     do {
-      const query = { format: 'json', limit: String(pageObjects), prefix: this.#prefix + prefix, ...(marker !== '' && { marker }) }
-      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal })
-      const found = parseJsonText(new TextDecoder().decode(body)) as Listed
-      yield found.flatMap(({ name = '', bytes = 0 }) =>
-        name.startsWith(partsFolder) ? [] : [{ key: name.slice(this.#prefix.length), sizeBytes: bytes }],
-      )
+      const query = { format: 'json', limit: String(pageObjects), prefix, ...(marker !== '' && { marker }) }
+      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal }, container)
+      const found = body.length === 0 ? [] : (parseJsonText(new TextDecoder().decode(body)) as readonly Listed[])
+      yield found
       // servers may have smaller pages than were asked for, so only an empty one is the last
       marker = found.at(-1)?.name ?? ''
     } while (marker !== '')
+  }
+
+  /**
+   * Ceph lists a static large object with the size of its manifest, and all servers list a dynamic one as empty. So the size of an object that may be a manifest is
+   * requested, once for each version. Descriptions and marks of blocks are never large. Null if the object is gone.
+   */
+  async #sizeOf({ name: key, bytes = 0, hash, last_modified: modified, slo_etag }: Listed, signal?: Cancellation): Promise<number | null> {
+    if (bytes > manifestBytesMax || slo_etag !== undefined || key.endsWith('.json')) return bytes
+    const version = `${bytes} ${hash} ${modified}`
+    const known = this.#sizes.get(key)
+    if (known?.version === version) return known.sizeBytes
+    const first = await this.#firstByte(key, signal)
+    if (first === 'missing') return null
+    const sizeBytes = first === 'empty' ? 0 : Number(/\/(\d+)$/.exec(first.headers['content-range'] ?? '')?.[1] ?? first.body.length)
+    this.#sizes.set(key, { version, sizeBytes })
+    return sizeBytes
+  }
+
+  /** A response with the headers of an object. */
+  async #firstByte(key: string, signal?: Cancellation): Promise<HttpAnswer | 'missing' | 'empty'> {
+    try {
+      return await this.#ask('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return 'missing'
+      if (thrown instanceof PromhiveError && thrown.detail['status'] === 416) return 'empty'
+      throw thrown
+    }
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
@@ -68,7 +105,7 @@ export class SwiftBucket implements Bucket {
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
-    const { partBytes, partsContainer: container, timeoutMs } = this.#options
+    const { partBytes, partsContainer: container, isDynamic, timeoutMs } = this.#options
     const write = async (path: string, body: Uint8Array, query = {}): Promise<string> => {
       const etag = hexOf(md5(body))
       // the server verifies the checksum; that of a list of parts would be another one
@@ -78,23 +115,35 @@ export class SwiftBucket implements Bucket {
     }
     const path = `${this.#options.container}/${this.#prefix}${key}`
     if (source.sizeBytes <= partBytes) return void (await write(path, source.read(0, source.sizeBytes)))
+    const partsPrefix = `${partsFolder}${this.#prefix}${key}/`
+    // parts of an earlier, longer upload would become the end of the object
+    if (isDynamic) await this.#removeParts(key, container, partsPrefix)
     const parts: Readonly<{ path: string; etag: string; size_bytes: number }>[] = []
     for (let at = 0; at < source.sizeBytes; at += partBytes) {
       const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
-      const part = `${container}/${partsFolder}${this.#prefix}${key}/${String(parts.length).padStart(8, '0')}`
+      const part = `${container}/${partsPrefix}${String(parts.length).padStart(8, '0')}`
       parts.push({ path: `/${part}`, etag: await write(part, body), size_bytes: body.length })
     }
-    await write(path, utf8Bytes(JSON.stringify(parts)), { 'multipart-manifest': 'put' })
+    if (!isDynamic) return void (await write(path, utf8Bytes(JSON.stringify(parts)), { 'multipart-manifest': 'put' }))
+    const headers = { 'x-object-manifest': encodePath(`${container}/${partsPrefix}`) }
+    await this.#ask('write', { method: 'PUT', key, headers, body: new Uint8Array(0), signal, timeoutMs })
   }
 
   async remove(key: string): Promise<void> {
     // the headers tell whether the object has parts, which are removed with it
-    const first = await this.#ask('read', { method: 'GET', key, headers: { range: 'bytes=0-0' } }).catch((thrown: unknown) => {
-      if (thrown instanceof PromhiveError && (thrown.code === 'NOT_FOUND' || thrown.detail['status'] === 416)) return null
-      throw thrown
-    })
-    const hasParts = first?.headers['x-static-large-object']?.toLowerCase() === 'true'
-    await this.#ask('remove', { method: 'DELETE', key, ...(hasParts && { query: { 'multipart-manifest': 'delete' } }) })
+    const first = await this.#firstByte(key)
+    const headers = typeof first === 'string' ? {} : first.headers
+    const isStatic = headers['x-static-large-object']?.toLowerCase() === 'true'
+    await this.#ask('remove', { method: 'DELETE', key, ...(isStatic && { query: { 'multipart-manifest': 'delete' } }) })
+    const [container, ...path] = decodeURIComponent(headers['x-object-manifest'] ?? '').split('/')
+    // only parts where this program and Thanos put them: another prefix may be that of other objects
+    if (path.join('/').startsWith(partsFolder) && path.length > 2)
+      await this.#removeParts(key, container!, `${path.join('/').replace(/\/$/, '')}/`)
+  }
+
+  async #removeParts(key: string, container: string, prefix: string): Promise<void> {
+    for await (const page of this.#pages(container, prefix))
+      for (const { name } of page) await this.#ask('remove', { method: 'DELETE', key }, `${container}/${name}`)
   }
 
   close(): Promise<void> {
@@ -110,51 +159,10 @@ export class SwiftBucket implements Bucket {
       const { url, token } = await this.#access(this.#isRefused)
       this.#isRefused = false
       const headers = { 'user-agent': this.#ports.userAgent, ...asked.headers, 'x-auth-token': token }
-      return this.#client.request(
-        requestTo(`${url}/${place.split('/').map(encodeURIComponent).join('/')}`, queryText(asked.query), headers, asked),
-      )
+      return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(asked.query), headers, asked))
     }
     // tokens end early where somebody revokes them
     const mend = (_: string, { status }: HttpAnswer): boolean => (this.#isRefused = status === 401)
-    return askBucket(this.#ports.clock, { verb, what, send, mend })
-  }
-}
-
-function keystoneLogin(options: SwiftOptions, ports: BucketPorts, logins: Api): (isRefused: boolean) => Promise<Access> {
-  const login = openstackLogin(
-    {
-      identityEndpoint: options.authUrl,
-      username: options.username,
-      userid: options.userId,
-      password: options.password,
-      projectName: options.projectName,
-      projectId: options.projectId,
-      projectDomainName: options.projectDomainName,
-      projectDomainId: options.projectDomainId,
-      domainName: options.domainName,
-      domainId: options.domainId,
-      applicationCredentialName: options.credentialName,
-      applicationCredentialId: options.credentialId,
-      applicationCredentialSecret: options.credentialSecret,
-      region: options.region,
-      availability: 'public',
-    },
-    ports,
-  )
-  return async (isRefused) => {
-    const { endpoint, token } = await login(logins, isRefused)
-    return { url: endpoint('object-store'), token }
-  }
-}
-
-/** Version 1 of the authentication, which Ceph and small installations have. Its tokens do not say when they end. */
-function firstLogin({ authUrl, username, password }: SwiftOptions, logins: Api): (isRefused: boolean) => Promise<Access> {
-  let access: Access | null = null
-  return async (isRefused) => {
-    if (access === null || isRefused) {
-      const { headers } = await logins.request(authUrl, { headers: { 'x-auth-user': username, 'x-auth-key': password.reveal() } })
-      access = { url: (headers['x-storage-url'] ?? '').replace(/\/+$/, ''), token: headers['x-auth-token'] ?? '' }
-    }
-    return access
+    return this.#client.run({ verb, what, request: asked, send, mend })
   }
 }

@@ -17,8 +17,13 @@ export type HttpClientOptions = Readonly<{
   http2Clear?: boolean
   /** Each connection uses any one of the addresses of the name. */
   roundRobinDns?: boolean
+  /** Limits that are stricter than the client's own. */
+  connections?: ConnectionLimits
   httpHeaders?: Readonly<Record<string, Readonly<{ values: readonly string[]; secrets: readonly string[]; files: readonly string[] }>>>
 }>
+
+/** For connections with HTTP/1.1. Infinity: no further limit. */
+export type ConnectionLimits = Readonly<{ idleMs: number; idlePerHostMax: number; connectTimeoutMs: number; handshakeTimeoutMs: number }>
 
 export type TlsOptions = Readonly<{
   ca: string

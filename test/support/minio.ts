@@ -1,5 +1,8 @@
 // A real S3 server for tests, on a free port of loopback, with its data in a temporary directory. MINIO=… names another program than the one on PATH.
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { defaultHttpClientOptions, defaultTlsOptions } from '../../src/model/http-options.ts'
+import { nodeHttp } from '../../src/ports/node/http.ts'
+import { serverCertificate, serverKey } from './certificates.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from './processes.ts'
 
 const program = process.env['MINIO'] ?? 'minio'
@@ -16,20 +19,38 @@ export interface Minio {
 }
 
 /** Its bucket is called `blocks`. */
-export async function startMinio(): Promise<Minio> {
+export async function startMinio({ region = '', tls = false } = {}): Promise<Minio> {
   const directory = temporaryDirectory()
   mkdirSync(`${directory.path}/blocks`)
+  const certificates = temporaryDirectory()
+  if (tls) {
+    writeFileSync(`${certificates.path}/public.crt`, serverCertificate)
+    writeFileSync(`${certificates.path}/private.key`, serverKey)
+  }
   const [port, consolePort] = [await freePort(), await freePort()]
   const [key, secret] = ['minio-user', 'minio-secret']
   const server = new Process(
     program,
-    ['server', '--address', `127.0.0.1:${port}`, '--console-address', `127.0.0.1:${consolePort}`, directory.path],
-    { MINIO_ROOT_USER: key, MINIO_ROOT_PASSWORD: secret },
+    [
+      'server',
+      '--address',
+      `127.0.0.1:${port}`,
+      '--console-address',
+      `127.0.0.1:${consolePort}`,
+      '--certs-dir',
+      certificates.path,
+      directory.path,
+    ],
+    { MINIO_ROOT_USER: key, MINIO_ROOT_PASSWORD: secret, MINIO_SITE_REGION: region, MINIO_UPDATE: 'off' },
   )
+  const options = { ...defaultHttpClientOptions, tls: { ...defaultTlsOptions, insecureSkipVerify: true } }
+  const client = nodeHttp({ environment: {}, userAgent: 'test' }).client(options)
   await until('minio answers', async () => {
     if (server.ended) throw new Error(server.log)
-    return (await fetch(`http://127.0.0.1:${port}/minio/health/ready`).catch(() => null))?.ok
+    const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}/minio/health/cluster`
+    return (await client.request({ method: 'GET', url, timeoutMs: 5_000, bodyBytesMax: 0 }).catch(() => null))?.status === 200
   })
+  await client.close()
   return {
     endpoint: `127.0.0.1:${port}`,
     key,
@@ -37,6 +58,7 @@ export async function startMinio(): Promise<Minio> {
     async close() {
       await server.stop('SIGKILL')
       directory.remove()
+      certificates.remove()
     },
   }
 }

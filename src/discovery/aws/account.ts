@@ -64,7 +64,7 @@ export class AwsAccount {
   /** Sends a signed request. Retries if the service is overloaded or limits the rate. */
   async call(api: Api, call: Call): Promise<Uint8Array> {
     await this.region(api)
-    const credentials = await this.#credentials(api)
+    const credentials = await this.credentials(api)
     try {
       return await patiently(this.#ports.clock, () => this.#send(api, call, credentials))
     } catch (thrown) {
@@ -76,7 +76,7 @@ export class AwsAccount {
   /** Returns the headers that sign another module's request. */
   async sign(api: Api, service: string, request: AwsRequest): Promise<Record<string, string>> {
     const region = await this.region(api)
-    return signRequest(request, { region, service }, await this.#credentials(api), this.#ports.clock.nowMs())
+    return signRequest(request, { region, service }, await this.credentials(api), this.#ports.clock.nowMs())
   }
 
   /** Must be called when the service has rejected a signature: the next request looks for new credentials. */
@@ -100,7 +100,8 @@ export class AwsAccount {
     return `https://${service}.${this.#region}.${awsDomain(this.#region)}`
   }
 
-  async #credentials(api: Api): Promise<AwsCredentials> {
+  /** The current credentials. Logs in if there are none, or if they expire soon. */
+  async credentials(api: Api): Promise<AwsCredentials> {
     if (this.#session !== null && this.#ports.clock.nowMs() < this.#session.untilMs - earlyMs) return this.#session.credentials
     this.#login ??= this.#logIn(api).finally(() => (this.#login = null))
     this.#session = await this.#login

@@ -42,26 +42,35 @@ export type Proxy = Readonly<{
   headers: Readonly<Record<string, readonly string[]>>
 }>
 
+/** `dueMs`: performance.now() at which dialing fails. `handshakeMs`: the time for TLS and tunnels after that; Infinity: no limit. */
+type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
+
 /**
  * @param onread for plain sockets. Others are read with `data` events, and are paused.
  * @param done called once, never before this function returns, with a socket that is ready for HTTP.
  * @returns a function that cancels the connection. `done` is then not called.
  */
-export function connect(way: Way, dial: Dial, onread: net.OnReadOpts, dueMs: number, done: Dialed): () => void {
+export function connect(way: Way, dial: Dial, onread: net.OnReadOpts, { dueMs, handshakeMs }: Timeouts, done: Dialed): () => void {
   const { endpoint, layers } = way
   if (layers === null) return dial(endpoint, onread, dueMs, done)
   let cancelled = false
   let cancel = dial(endpoint, undefined, dueMs, (failed, socket) => {
     if (failed !== null) return done(layers.proxy === null ? failed : new ProxyConnectError(failed), null)
     socket!.on('error', () => {}) // prevents an unhandled error between two steps
-    cancel = () => void socket!.destroy()
-    build(socket!, layers).then(
-      (ready) => (cancelled ? ready.destroy() : done(null, ready)),
-      (thrown: unknown) => {
-        socket!.destroy()
-        if (!cancelled) done(thrown as Error, null)
-      },
-    )
+    const fail = (thrown: unknown): void => {
+      cancel()
+      if (!cancelled) done(thrown as Error, null)
+      cancelled = true
+    }
+    const timer = handshakeMs < 2 ** 31 ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs) : undefined
+    cancel = () => {
+      clearTimeout(timer)
+      socket!.destroy()
+    }
+    build(socket!, layers).then((ready) => {
+      clearTimeout(timer)
+      return cancelled ? ready.destroy() : done(null, ready)
+    }, fail)
   })
   return () => {
     cancelled = true

@@ -4,6 +4,7 @@
 // streams, and its body is written directly into the memory that the caller provides.
 import type * as net from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import type { ConnectionLimits } from '../../model/http-options.ts'
 import { BodyBuffer } from '../body-buffer.ts'
 import { AnswerReader } from './http-answer.ts'
 import { connect, type Way } from './http-connect.ts'
@@ -23,6 +24,7 @@ let sharedBuffer: Buffer | null = null
 /** The pool of the connection; see http-pool.ts. */
 export interface ConnectionOwner {
   readonly dial: Dial
+  readonly limits: ConnectionLimits
   /** Called when a connection has finished a request. */
   release(connection: Connection, usable: boolean): void
   /** Called when an idle connection was closed. */
@@ -51,8 +53,8 @@ export class Connection {
     this.way = exchange.way
     sharedBuffer ??= Buffer.allocUnsafeSlow(readBytes)
     const onread: net.OnReadOpts = { buffer: sharedBuffer, callback: (length) => this.#read(sharedBuffer!, length) }
-    const dueMs = Math.min(exchange.deadline.dueMs, performance.now() + connectTimeoutMs)
-    this.#cancel = connect(this.way, pool.dial, onread, dueMs, (failed, socket) => {
+    const dueMs = Math.min(exchange.deadline.dueMs, performance.now() + Math.min(connectTimeoutMs, pool.limits.connectTimeoutMs))
+    this.#cancel = connect(this.way, pool.dial, onread, { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs }, (failed, socket) => {
       this.#cancel = null
       if (failed === null) this.#connected(socket!)
       else this.fail(failed)
@@ -156,7 +158,7 @@ export class Connection {
     this.#used = true
     exchange.carrier = null
     exchange.deadline.onOver = null
-    if (usable) this.idleUntilMs = performance.now() + idleMs(headers['keep-alive'])
+    if (usable) this.idleUntilMs = performance.now() + Math.min(idleMs(headers['keep-alive']), this.#pool.limits.idleMs)
     this.#pool.release(this, usable)
     const answer: RawAnswer = { status, headers, body: body.view() }
     if (body === packed) answer.packed = packed

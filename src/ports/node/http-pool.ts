@@ -4,6 +4,7 @@
 //                                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
 import type { TLSSocket } from 'node:tls'
 import { PromhiveError } from '../../base/errors.ts'
+import type { ConnectionLimits } from '../../model/http-options.ts'
 import type { BodyBuffer } from '../body-buffer.ts'
 import type { Way } from './http-connect.ts'
 import type { Dial } from './http-counts.ts'
@@ -15,9 +16,11 @@ const sweepEveryMs = 15_000
 /** Limits of idle connections: for a client, and for one target. */
 const idleMax = 20_000
 const idlePerWayMax = 1_000
+const noLimits: ConnectionLimits = { idleMs: Infinity, idlePerHostMax: Infinity, connectTimeoutMs: Infinity, handshakeTimeoutMs: Infinity }
 
 export class ConnectionPool implements ConnectionOwner, SharedOwner {
   readonly dial: Dial
+  readonly limits: ConnectionLimits
   /** Idle connections by the key of their way. The one that was used last is at the end. */
   readonly #idle = new Map<string, Connection[]>()
   #idleCount = 0
@@ -26,8 +29,9 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   #sweeper: NodeJS.Timeout | null = null
   #closed: (() => void) | null = null
 
-  constructor(dial: Dial) {
+  constructor(dial: Dial, limits = noLimits) {
     this.dial = dial
+    this.limits = limits
   }
 
   /**
@@ -147,9 +151,9 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   #keep(connection: Connection): void {
     const { key } = connection.way
     const connections = this.#idle.get(key)
+    if ((connections?.length ?? 0) >= Math.min(idlePerWayMax, this.limits.idlePerHostMax)) return connection.destroy()
     if (connections === undefined) this.#idle.set(key, [connection])
-    else if (connections.length < idlePerWayMax) connections.push(connection)
-    else return connection.destroy()
+    else connections.push(connection)
     this.#idleCount++
     connection.rest()
     this.#sweeper ??= setInterval(() => this.#sweep(), sweepEveryMs).unref()

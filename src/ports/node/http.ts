@@ -85,7 +85,10 @@ class NodeHttpClient implements HttpClient {
     this.#userAgent = node.userAgent
     this.#files = files
     this.#tls = new TlsSource(options.tls, files, roots)
-    this.#pool = new ConnectionPool(countedDial(options.roundRobinDns === true ? anyFirst(lookup) : lookup, node.countsOf?.(name)))
+    this.#pool = new ConnectionPool(
+      countedDial(options.roundRobinDns === true ? anyFirst(lookup) : lookup, node.countsOf?.(name)),
+      options.connections,
+    )
     this.#proxy = proxyRule(options, node.environment)
     this.#tokenClient = options.oauth2 === undefined ? null : new NodeHttpClient(tokenClientOptions(options.oauth2), shared, name)
     this.#tokens = options.oauth2 === undefined ? null : new TokenSource(options.oauth2, files, this.#tokenClient!)
