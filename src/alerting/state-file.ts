@@ -167,10 +167,20 @@ export class StateFile {
         this.#end += sizeOf(parts)
       } catch (thrown) {
         this.#fail(thrown)
+        this.#removeTornWrite()
       }
     }
     for (const { done } of batch) done(!this.#isFailing)
     if (!this.#isFailing && this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax) this.compact().catch(() => {})
+  }
+
+  /** Prometheus' Alertmanager would not start with a part of a message at the end of the file. */
+  #removeTornWrite(): void {
+    try {
+      this.#file!.truncate(this.#end)
+    } catch {
+      // the next rewrite or start removes it
+    }
   }
 
   async #replace(): Promise<number> {

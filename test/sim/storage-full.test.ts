@@ -70,6 +70,22 @@ it('refuses with STORAGE_FULL, loses nothing and goes on when there is room', { 
   }
 })
 
+it('starts again on a full disk, so that rules and an embedded Alertmanager keep running', async () => {
+  const disk = simulatedDisk(seededRng(1))
+  const world = new StorageWorld(disk, baseMs, smallWorld)
+  const model = new StorageModel()
+  const before = (await world.open())!
+  await fill(world, before, model, openSeries(before, names), 5)
+  await world.run(before.close())
+  disk.setFree(0)
+  const storage = (await world.open())!
+  expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
+  disk.setFree(2 ** 30)
+  expect(await fill(world, storage, model, openSeries(storage, names), 5)).toBe(0)
+  world.crash()
+  expect(model.differences((await world.run(readAll((await world.open())!)))!)).toEqual([])
+})
+
 it('keeps taking samples while only snapshots, blocks and head chunks cannot be written', { timeout: 60_000 }, async () => {
   const disk = simulatedDisk(seededRng(9))
   const world = new StorageWorld(disk, baseMs, smallWorld)

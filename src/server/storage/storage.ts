@@ -196,8 +196,14 @@ function beginLayout({ dataDirectory, shards }: StorageOptions, { disk, logger, 
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
   disk.remove(`${own}/layout.json.tmp`)
   // after an unclean end, the file already says so, unless an older version has written it
-  if (layout.clean || layout.needs !== neededVersion || !disk.exists(`${own}/layout.json`))
-    writeLayout(disk, own, { ...layout, clean: false })
+  const isCurrent = layout.needs === neededVersion && disk.exists(`${own}/layout.json`)
+  try {
+    if (layout.clean || !isCurrent) writeLayout(disk, own, { ...layout, clean: false })
+  } catch (thrown) {
+    // Outside a hive, only a metric depends on `clean`, which is no reason to stop alerting on a full disk
+    if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
+    logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
+  }
   return found
 }
 
