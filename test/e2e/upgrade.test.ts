@@ -5,7 +5,8 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync }
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it } from 'vitest'
-import { temporaryDirectory, until } from '../support/processes.ts'
+import { natsMissing, startNats } from '../support/nats-server.ts'
+import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { program, ServerHome } from '../support/server.ts'
@@ -36,20 +37,21 @@ function copyOf(directory) {
 }
 
 /** A program on a data directory. Small log segments are trimmed as early as usual ones are after hours. */
-function homeOf(launcher, directory) {
+function homeOf(launcher, directory, listen = '127.0.0.1:0') {
   const home = new ServerHome({
     config: 'global: {}\n',
     launcher,
+    listen,
     flags: ['--web.enable-remote-write-receiver', '--web.enable-admin-api', '--storage.tsdb.wal-segment-size=10MB'],
   })
   symlinkSync(directory, home.dataDirectory)
   return home
 }
 
-async function run(launcher, directory, work, signal = 'SIGTERM') {
+async function run(launcher, directory, work, signal = 'SIGTERM', hive = null) {
   mkdirSync(directory, { recursive: true })
-  const home = homeOf(launcher, directory)
-  const server = await home.start()
+  const home = homeOf(launcher, directory, hive?.listen)
+  const server = await home.start(...(hive?.flags ?? []))
   try {
     return await work(server)
   } finally {
@@ -221,6 +223,24 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     )
     expect(wrong).toEqual([])
     expect(found.map(({ values }) => values.at(-1)[0])).toEqual(Array(seriesCount / 5).fill(timeOf(steps - 1)))
+  })
+
+  // The log of a hive is on NATS, so nothing makes the older release refuse: it renames the snapshots and runs without them
+  it.skipIf(natsMissing !== '')('the only node of a hive is downgraded to 494b5ae, and upgraded', async () => {
+    const nats = await startNats()
+    try {
+      const hive = {
+        listen: `127.0.0.1:${await freePort()}`,
+        flags: [`--cluster.nats=${nats.url}`, '--cluster.name=a', '--cluster.copies=1', '--cluster.shards=8'],
+      }
+      const directory = newDirectory()
+      const results = await run(launchers['80019cb'], directory, (server) => fill(server).then(() => resultsOf(server)), 'SIGTERM', hive)
+      await run(launchers['494b5ae'], directory, () => {}, 'SIGTERM', hive)
+      expect([...filesOf(directory).keys()].filter((file) => file.includes('/damaged-snapshot-'))).not.toEqual([])
+      expect(await run(program, directory, resultsOf, 'SIGTERM', hive)).toEqual(results)
+    } finally {
+      await nats.close()
+    }
   })
 
   it('80019cb starts on a directory of this version, and this version afterwards', async () => {
