@@ -21,6 +21,7 @@ import { mergedSource } from '../../src/tsdb/query/merged-source.ts'
 import { WrittenAnswer } from './worker-answer.ts'
 import type { WorkerStatus, MaintainAnswer } from './worker-protocol.ts'
 import { announcedSeries } from './announced-series.ts'
+import type { Shard } from './shard.ts'
 import { linkShardFiles } from './shard-files.ts'
 import type {
   Holds,
@@ -271,11 +272,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       compaction.start()
       const answer: MaintainAnswer = {
         blocks: blocks.inOrder().map(({ meta, sizeBytes }) => ({ meta, sizeBytes })),
-        heads: Array.from(shards.values(), ({ id, minTime, windowStart, maxTime }) => ({
-          shard: id,
-          fromMs: minTime === Infinity ? Infinity : windowStart,
-          newestMs: maxTime,
-        })),
+        heads: Array.from(shards.values(), (shard) => ({ shard: shard.id, fromMs: uncutFromMs(shard), newestMs: shard.maxTime })),
         headBytes: head.chunks.chunkBytes,
         series: head.live,
         staleSeries: endedSeries(head),
@@ -307,6 +304,15 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return done
     },
   }
+}
+
+/**
+ * Start of the oldest window with samples in the head. Late samples are written to blocks after the others of their window. They count for one window at
+ * most, so that a backfill of old samples does not stop all uploads.
+ */
+function uncutFromMs({ id, head, minTime, windowStart }: Shard): number {
+  if (minTime === Infinity) return Infinity
+  return head.outOfOrder.oldestTime(id) < windowStart ? windowStart - head.options.chunkRangeMs : windowStart
 }
 
 /** Number of series and chunks of some shards: other nodes report those of the others. */

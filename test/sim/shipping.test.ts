@@ -10,6 +10,7 @@ import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { openSeries, StorageModel } from '../support/storage-model.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage-world.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const startMs = 1_699_999_920_000
 const rangeMs = 240_000
@@ -126,4 +127,49 @@ it.each([1, 3])('a shard whose series have ended does not hold up the others, wi
   expect(world.errors).toEqual([])
   await world.run(storage.close())
   await history.close()
+})
+
+/** Appends to ten series until `untilMs`, and uploads once a minute. */
+async function appendUntil({ world, storage, history }, model: StorageModel, untilMs: number, uploads = true) {
+  const handles = openSeries(
+    storage,
+    Array.from({ length: 10 }, (_, i) => `s${i}`),
+  )
+  for (let round = 0; world.clock.nowMs() < untilMs; round++) {
+    if (uploads && round % 4 === 0) {
+      await world.run(storage.maintain())
+      await world.clock.advance(1_000)
+      await world.run(history.upload())
+    }
+    await model.append(world, storage, handles, world.clock.nowMs())
+    await world.clock.advance(15_000)
+  }
+  return handles
+}
+
+/** Samples of the first window: in the bucket, and in the model. */
+function firstWindow({ bucketDisk }, model: StorageModel) {
+  const metas = blockNames(bucketDisk, '/bucket').map((ulid) => readMeta(bucketDisk, `/bucket/${ulid}`))
+  const times = [...model.series.values()].flatMap((samples) => [...samples.keys()])
+  return [metas.find(({ minTime }) => minTime === startMs)?.stats.numSamples, times.filter((time) => time < startMs + rangeMs).length]
+}
+
+it('a window that a restored block begins is uploaded when it is complete', async () => {
+  const opened = await open()
+  writeBlock(opened.world.disk, '/data', [{ labels: { __name__: 'restored' }, samples: [[startMs, 1]] }])
+  const model = new StorageModel()
+  await appendUntil(opened, model, startMs + 3 * rangeMs)
+  const [uploaded, sent] = firstWindow(opened, model)
+  expect(uploaded).toBe(sent + 1)
+})
+
+it('late samples that arrive before their window is uploaded are in the bucket', async () => {
+  const opened = await open({ outOfOrderTimeWindowMs: 3 * rangeMs })
+  const model = new StorageModel()
+  const handles = await appendUntil(opened, model, startMs + 1.75 * rangeMs, false)
+  await model.appendLate(opened.world, opened.storage, [...handles][0], startMs + 7)
+  expect(model.late).toBe(1)
+  await appendUntil(opened, model, startMs + 4 * rangeMs)
+  const [uploaded, sent] = firstWindow(opened, model)
+  expect(uploaded).toBe(sent)
 })

@@ -1,5 +1,6 @@
 // Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole windows, and writes stale series to blocks.
 import type { Logger } from '../../base/logger.ts'
+import { largest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { planShipping } from '../../history/shipping-plan.ts'
@@ -95,7 +96,9 @@ export class Maintenance {
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
     const listed = written.ended === 0 ? answers : await workers.askAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((answer) => answer.blocks.map(({ meta }) => meta))]
-    const windows = { rangeMs: options.chunkRangeMs, headFromMs: written.headFromMs, owner }
+    // Heads are empty after a restore or a takeover, whose last block ends in the middle of a window. The rest of that window is yet to come
+    const headFromMs = written.headFromMs < Infinity ? written.headFromMs : largest(blocks.map(({ maxTime }) => maxTime))
+    const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
     const directory = this.shipping?.directory
     if (directory && uploadedUntilMs !== null) {
       const waiting = wholeBlockNames(disk, directory)
