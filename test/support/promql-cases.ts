@@ -55,15 +55,17 @@ const arithmetic = ['+', '-', '*', '/', 'atan2'] as const
 const allArithmetic = [...arithmetic, '%', '^'] as const
 const comparisons = ['==', '!=', '<', '<=', '>', '>='] as const
 
-/** A query of a vector, or sometimes of a scalar. */
-export function randomQuery(rng: Rng): string {
-  return new QueryMaker(rng).make()
+/** A query of a vector, or sometimes of a scalar. @param startMs its fixed times are in the hour from then on. */
+export function randomQuery(rng: Rng, startMs = dataStartMs): string {
+  return new QueryMaker(rng, startMs).make()
 }
 
 class QueryMaker {
   readonly rng: Rng
-  constructor(rng: Rng) {
+  readonly startS: number
+  constructor(rng: Rng, startMs: number) {
     this.rng = rng
+    this.startS = startMs / 1000
   }
 
   pick<T>(from: readonly T[]): T {
@@ -75,7 +77,7 @@ class QueryMaker {
   }
 
   time(): string {
-    const at = this.pick(['', '', '', '', '', ` @ ${dataStartMs / 1000 + this.rng.below(4000)}`, ' @ start()', ' @ end()'])
+    const at = this.pick(['', '', '', '', '', ` @ ${this.startS + this.rng.below(4000)}`, ' @ start()', ' @ end()'])
     const offset = this.pick(['', '', '', '', ' offset 1m', ' offset -2m', ' offset 17s'])
     return this.rng.chance(0.5) ? at + offset : offset + at
   }
@@ -94,7 +96,7 @@ class QueryMaker {
 
   scalar(depth: number): string {
     if (depth <= 1 || this.rng.chance(0.5))
-      return this.pick(['0', '1', '2.5', '-3', '10', '1e3', 'Inf', `(time() - ${dataStartMs / 1000})`, 'pi()'])
+      return this.pick(['0', '1', '2.5', '-3', '10', '1e3', 'Inf', `(time() - ${this.startS})`, 'pi()'])
     if (this.rng.chance(0.3)) return `scalar(${this.vector(depth - 1)})`
     if (this.rng.chance(0.3)) return `(${this.scalar(depth - 1)} ${this.pick(comparisons)} bool ${this.scalar(depth - 1)})`
     return `(${this.scalar(depth - 1)} ${this.pick(arithmetic)} ${this.scalar(depth - 1)})`
@@ -132,7 +134,7 @@ class QueryMaker {
       case 8:
         // a time with both @ and an offset is left out below timestamp(): Prometheus forgets the offset there
         if (this.rng.chance(0.2))
-          return `(timestamp(${this.rng.chance(0.7) ? this.selector() + this.pick(['', ' offset 3m']) : `abs(${inner()})`}) - ${dataStartMs / 1000})`
+          return `(timestamp(${this.rng.chance(0.7) ? this.selector() + this.pick(['', ' offset 3m']) : `abs(${inner()})`}) - ${this.startS})`
         if (this.rng.chance(0.2))
           return `${this.pick(dateFunctions)}(${this.pick(['', 'vector(time())', `timestamp(${this.selector()})`])})`
         if (this.rng.chance(0.2)) return `${this.pick(jumpyFunctions)}(${this.selector()}${this.time()})`

@@ -43,7 +43,8 @@ export class ServerHome {
   readonly #configFile: string
   readonly #scheme: string
   readonly #wrap: readonly string[]
-  readonly #launcher: string
+  /** May be changed between runs, for an upgrade. */
+  launcher: string
 
   constructor({ config, flags = [], listen = '127.0.0.1:0', files = {}, web, scheme = 'http', wrap, launcher = program }: ServerOptions) {
     const { path, remove } = temporaryDirectory()
@@ -52,7 +53,7 @@ export class ServerHome {
     this.#listen = listen
     this.#configFile = join(path, 'prometheus.yml')
     this.#scheme = scheme
-    this.#launcher = launcher
+    this.launcher = launcher
     this.#wrap = wrap?.(this.dataDirectory) ?? []
     this.write('prometheus.yml', config)
     for (const [name, text] of Object.entries(files)) this.write(name, text)
@@ -75,7 +76,7 @@ export class ServerHome {
     const [command, ...before] = [...this.#wrap, node]
     return new Process(command, [
       ...before,
-      this.#launcher,
+      this.launcher,
       'serve',
       `--config.file=${this.#configFile}`,
       `--storage.tsdb.path=${this.dataDirectory}`,

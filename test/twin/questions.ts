@@ -1,0 +1,189 @@
+// What the twin test asks both servers after each event.
+import type { Rng } from '../../src/base/rng.ts'
+import { compileMatchers } from '../../src/model/matching.ts'
+import { parseMetricSelector } from '../../src/promql/parse.ts'
+import { randomQuery } from '../support/promql-cases.ts'
+import { randomHistogramQuery } from '../support/promql-histogram-cases.ts'
+import { seriesKey } from '../support/query-responses.ts'
+import { hour, minute, type History, type Series } from './history.ts'
+import { isVersion3 } from './reference.ts'
+import * as requests from './requests.ts'
+
+export type Question = Readonly<{
+  text: string
+  request: requests.Request
+  /** Entries that either response may have or lack. */
+  optional?: ReadonlySet<string>
+  /** Set for APIs that do not read the bucket: the start of their range. */
+  localFromMs?: number
+}>
+
+/** What has happened so far. */
+export type Past = {
+  readonly history: History
+  /** Series that a deletion has matched. Lists may show them until their blocks are rewritten, even if no sample is left. */
+  readonly deleted: Set<Series>
+  /** Snapshots have no exemplars. */
+  exemplarsFromMs: number
+}
+
+/** What Prometheus 2 lacks or calculates differently: the first step of subqueries, extrapolation, `predict_linear` with `@`, the name after `atan2`. */
+const changedIn3 = /:\w*\]|\b(rate|increase|first_over_time|mad_over_time|predict_linear)\(|fill|atan2/
+const histogramsIn2 = ['latency', 'sum(latency)', 'sum by (job) (sizes)', 'histogram_count(sum by (zone) (pod_latency))']
+
+export function matching(series: readonly Series[], selector: string): Series[] {
+  const matchers = compileMatchers(parseMetricSelector(selector).matchers)
+  return series.filter(({ labels }) => matchers.every((matcher) => matcher.matches(labels[matcher.name] ?? '')))
+}
+
+const query = (form: Readonly<Record<string, string>>): Question => ({ text: JSON.stringify(form), request: requests.query(form) })
+const instant = (text: string, timeMs: number): Question => query({ query: text, time: String(timeMs / 1000) })
+const matcher = (name: string, value: string, operator = '='): string => `${name}${operator}${JSON.stringify(value)}`
+
+/** About the targets and rules, at the present time. */
+export const liveQuestions: readonly Question[] = [
+  ...['{job="node",__name__=~"open_files|wait.*|generation|up"}', '{__name__=~".+:.+"}', 'ALERTS'].map((text) => query({ query: text })),
+  { text: 'federation', request: requests.federation('{__name__=~"open_files|wait.*|.+:.+"}') },
+]
+
+export function statusQuestion(): Question {
+  const lists = ['seriesCountByMetricName', 'labelValueCountByLabelName', 'seriesCountByLabelValuePair']
+  return { text: 'status/tsdb', request: requests.headStatus([...lists, ...(isVersion3 ? ['memoryInBytesByLabelName'] : [])]) }
+}
+
+/** About the samples of remote write. */
+export class Questions {
+  readonly #rng: Rng
+  readonly #past: Past
+  readonly #sent: Series[]
+  readonly #startMs: number
+  readonly #endMs: number
+
+  constructor(rng: Rng, past: Past) {
+    this.#rng = rng
+    this.#past = past
+    this.#sent = past.history.series.filter(({ isSent }) => isSent)
+    this.#startMs = past.history.startMs
+    this.#endMs = past.history.sentUntilMs
+  }
+
+  /** @param drawn number of random questions of each kind. */
+  all(drawn: number): Question[] {
+    const some = (count: number, make: () => Question | Question[]): Question[] => Array.from({ length: count }, make).flat()
+    return [
+      ...this.#everyPair(),
+      ...this.#everySample(),
+      ...some(drawn, () => this.#selectorQuestions()),
+      ...some(drawn * 4, () => this.#promql(randomQuery)),
+      ...(isVersion3
+        ? some(drawn * 2, () => this.#promql(randomHistogramQuery))
+        : histogramsIn2.map((text) => instant(text, this.#time()))),
+      ...['labels', 'label/__name__/values', 'label/pod/values'].map((path) => this.#list(path, null)),
+      this.#exemplars(),
+    ]
+  }
+
+  #pick<T>(from: readonly T[]): T {
+    return from[this.#rng.below(from.length)]
+  }
+
+  /** A whole second, as often in the head as in a block. */
+  #time(): number {
+    const spanMs = Math.min(this.#rng.chance(0.5) ? 2 * hour : Infinity, this.#endMs - this.#startMs)
+    return this.#endMs - this.#rng.below(spanMs / 1000) * 1000
+  }
+
+  /** Counts the series of every pair that many series have, and of some pairs of the other labels, in the head and at an earlier time. */
+  #everyPair(): Question[] {
+    const counts = new Map<string, number>()
+    for (const { labels } of this.#sent) {
+      for (const name in labels)
+        if (name !== 'pod') counts.set(matcher(name, labels[name]), (counts.get(matcher(name, labels[name])) ?? 0) + 1)
+    }
+    const rare = Array.from({ length: 5 }, () => this.#pairs(this.#pick(this.#sent))).flat()
+    const pairs = [...new Set([...[...counts].filter(([, count]) => count > 100).map(([pair]) => pair), ...rare])]
+    const counted = pairs.map((pair) => `label_replace(count(last_over_time({${pair}}[40m])), "pair", ${JSON.stringify(pair)}, "", "")`)
+    return [this.#endMs, this.#time()].map((timeMs) => ({
+      ...instant(counted.join(' or '), timeMs),
+      text: `series of each pair at ${timeMs}`,
+    }))
+  }
+
+  /** Any sample that is lost, changed or stored twice changes one of these sums. */
+  #everySample(): Question[] {
+    const names = [...new Set(this.#sent.filter(({ kind }) => !kind.startsWith('native')).map(({ labels }) => labels['__name__']))]
+    const all = `[${(this.#endMs - this.#startMs) / 1000}s]`
+    return [
+      ...names.map((name) => instant(`sum by (job) (sum_over_time(${name}${all}))`, this.#endMs)),
+      ...['latency', 'sizes', 'pod_latency'].map((name) => instant(`sum by (job) (count_over_time(${name}${all}))`, this.#endMs)),
+      instant('histogram_quantile(0.9, sum by (job, le) (last_over_time(duration_seconds_bucket[1h])))', this.#time()),
+    ]
+  }
+
+  #pairs({ labels }: Series): string[] {
+    return Object.entries(labels).map(([name, value]) => matcher(name, value))
+  }
+
+  /** Two pairs of one series, and sometimes another kind of matcher. Adds pairs until at most 2,000 series match. */
+  #selector(): string {
+    const pairs = this.#pairs(this.#pick(this.#sent))
+    const take = (): string => pairs.splice(this.#rng.below(pairs.length), 1)[0]
+    const chosen = [take(), take()]
+    if (this.#rng.chance(0.5))
+      chosen.push(this.#pick(['zone!="zone-1"', 'pod=~"pod-.*[1-4]"', 'code!~"5.."', 'env=""', 'job=~"api|service-1"']))
+    while (matching(this.#sent, `{${chosen.join()}}`).length > 2000) chosen.push(pairs.length > 0 ? take() : 'pod=~".*1"')
+    return `{${chosen.join()}}`
+  }
+
+  #selectorQuestions(): Question[] {
+    const selector = this.#selector()
+    const endMs = this.#time()
+    const range = { startMs: endMs - this.#pick([10 * minute, hour, 5 * hour]), endMs }
+    const read = (form: 'chunks' | 'samples'): Question => ({
+      text: `remote read of ${form}: ${selector} ${JSON.stringify(range)}`,
+      request: requests.remoteRead(selector, range, form),
+      localFromMs: range.startMs,
+    })
+    return [
+      instant(`${selector}[${(range.endMs - range.startMs) / 1000}s]`, endMs),
+      query({ query: selector, ...requests.rangeForm(range), step: '271' }),
+      this.#list('series', selector),
+      this.#list(this.#pick(['labels', 'label/pod/values', 'label/path/values', 'label/job/values']), selector),
+      // Prometheus 2.42 sends no native histograms as samples
+      read(isVersion3 && this.#rng.chance(0.5) ? 'samples' : 'chunks'),
+    ]
+  }
+
+  /** Over all times: for shorter ranges, lists depend on where chunks and blocks end. */
+  #list(path: string, selector: string | null): Question {
+    const name = /^label\/(\w+)/.exec(path)?.[1]
+    const entries = ({ labels }: Series): string[] =>
+      path === 'series' ? [seriesKey(labels)] : name === undefined ? Object.keys(labels) : [labels[name]]
+    const { true: deleted = [], false: others = [] } = Object.groupBy(
+      selector === null ? this.#sent : matching(this.#sent, selector),
+      (one) => String(this.#past.deleted.has(one)),
+    )
+    const optional = new Set(deleted.flatMap(entries)).difference(new Set(others.flatMap(entries)))
+    const form = { start: String(this.#startMs / 1000), ...(selector !== null && { 'match[]': selector }) }
+    return { text: `${path} ${JSON.stringify(form)}`, request: requests.list(path, form), optional }
+  }
+
+  #promql(make: (rng: Rng, startMs: number) => string): Question {
+    const startMs = this.#time() - hour - 20 * minute
+    let text = make(this.#rng, startMs)
+    while (!isVersion3 && changedIn3.test(text)) text = make(this.#rng, startMs)
+    const fromMs = startMs + this.#rng.below(1200) * 1000
+    if (this.#rng.chance(0.3)) return instant(text, fromMs)
+    const step = this.#pick([15, 60, 73, 300])
+    return query({
+      query: text,
+      ...requests.rangeForm({ startMs: fromMs, endMs: fromMs + step * this.#rng.below(12) * 1000 }),
+      step: String(step),
+    })
+  }
+
+  #exemplars(): Question {
+    const range = { startMs: Math.max(this.#endMs - 2 * hour, this.#past.exemplarsFromMs), endMs: this.#endMs }
+    return { text: `exemplars ${JSON.stringify(range)}`, request: requests.exemplars('requests_total', range) }
+  }
+}

@@ -1,0 +1,281 @@
+// The ways to run Promhive in the twin test, and what each everyday event does to them.
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Rng } from '../../src/base/rng.ts'
+import { startNats, type NatsServers } from '../support/nats-server.ts'
+import { freePort, until } from '../support/processes.ts'
+import { ServerHome, type Server } from '../support/server.ts'
+import { hour } from './history.ts'
+import { commonFlags } from './reference.ts'
+
+export type Files = Readonly<Record<string, string>>
+/** Launchers of the program that is tested, and of the one that runs until the upgrade. */
+export type Programs = Readonly<{ current: string; released: string }>
+export type Event = 'upgrade' | 'restart' | 'kill' | 'compaction' | 'restore' | 'join' | 'drain' | 'upload'
+
+const waitMs = 120_000
+
+export async function post(server: Server, path: string, form: Readonly<Record<string, string>> = {}) {
+  const response = await fetch(`${server.url}${path}`, { method: 'POST', body: new URLSearchParams(form) })
+  const text = await response.text()
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`)
+  return text.startsWith('{') ? JSON.parse(text).data : null
+}
+
+/** A process, with the directory that outlives it. */
+class Node {
+  readonly home: ServerHome
+  server: Server | null = null
+  /** Of processes that have ended. */
+  #log = ''
+
+  constructor(files: Files, listen: string) {
+    this.home = new ServerHome({ config: files['prometheus.yml'], files, listen, flags: commonFlags })
+  }
+
+  get log(): string {
+    return this.#log + (this.server?.log ?? '')
+  }
+
+  async start(launcher: string, flags: readonly string[]): Promise<void> {
+    this.home.launcher = launcher
+    this.server = await this.home.start('--storage.tsdb.block-reload-interval=1s', ...flags)
+  }
+
+  async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    const { server } = this
+    const ended = await server?.stop(signal, waitMs)
+    this.#log = this.log
+    this.server = null
+    if (signal === 'SIGTERM' && ended !== 0) throw new Error(`the server ended with ${ended}`)
+  }
+
+  blocks() {
+    return readdirSync(this.home.dataDirectory).flatMap((name) => {
+      try {
+        return /^\w{26}$/.test(name) ? [JSON.parse(readFileSync(join(this.home.dataDirectory, name, 'meta.json'), 'utf8'))] : []
+      } catch {
+        return [] // it has just been compacted
+      }
+    })
+  }
+}
+
+export abstract class Shape {
+  abstract readonly name: string
+  /** Remote read does not see the bucket, so it has samples only from this time on. */
+  localFromMs = -Infinity
+  protected nodes: Node[] = []
+  protected readonly rng: Rng
+  protected files: Files
+  readonly #retired: Node[] = []
+  readonly #programs: Programs
+  #launcher: string
+
+  constructor(rng: Rng, programs: Programs, files: Files) {
+    this.rng = rng
+    this.#programs = programs
+    this.#launcher = programs.released
+    this.files = files
+  }
+
+  /** Any node takes any request. */
+  get server(): Server {
+    return this.nodes[this.rng.below(this.nodes.length)].server
+  }
+
+  get log(): string {
+    return [...this.#retired, ...this.nodes].map((node, i) => `---- process ${i}\n${node.log}`).join('')
+  }
+
+  async open(): Promise<void> {
+    await this.addNode()
+  }
+
+  async close(): Promise<void> {
+    for (const node of this.nodes) await node.stop('SIGKILL')
+    for (const node of [...this.#retired, ...this.nodes]) node.home.remove()
+  }
+
+  async reload(files: Files): Promise<void> {
+    this.files = files
+    for (const { home, server } of this.nodes) {
+      for (const [name, text] of Object.entries(files)) home.write(name, text)
+      await post(server, '/-/reload')
+    }
+  }
+
+  async upgrade(): Promise<void> {
+    this.#launcher = this.#programs.current
+    await this.restart()
+  }
+
+  /** One node after the other. */
+  async restart(): Promise<void> {
+    for (const node of this.nodes) {
+      await node.stop('SIGTERM')
+      await this.start(node)
+      await this.settled()
+    }
+  }
+
+  /** Kills one node or all. */
+  async kill(): Promise<void> {
+    const killed = this.rng.chance(0.5) ? this.nodes : [this.nodes[this.rng.below(this.nodes.length)]]
+    await Promise.all(killed.map((node) => node.stop('SIGKILL')))
+    await Promise.all(killed.map((node) => this.start(node)))
+    await this.settled()
+  }
+
+  /** Waits for merged blocks, and has the blocks with deletions rewritten. */
+  async compaction(): Promise<void> {
+    const isMerged = (node: Node): boolean => node.blocks().some(({ minTime, maxTime }) => maxTime - minTime > 2 * hour)
+    await until('blocks are merged', () => this.nodes.every(isMerged), waitMs, 200)
+    await post(this.server, '/api/v1/admin/tsdb/clean_tombstones')
+  }
+
+  /** Continues on new machines that have nothing but a snapshot. */
+  async restore(): Promise<void> {
+    const { name } = await post(this.server, '/api/v1/admin/tsdb/snapshot')
+    const old = this.nodes
+    for (const node of old) await this.retire(node, 'SIGKILL')
+    await this.addNode(({ home }) => {
+      for (const node of old)
+        cpSync(join(node.home.dataDirectory, 'snapshots', name), home.dataDirectory, { recursive: true, force: false })
+    })
+  }
+
+  async join(): Promise<void> {}
+  async drain(): Promise<void> {}
+  /** @param _newestMs time of the newest sample. */
+  async upload(_newestMs: number): Promise<void> {}
+
+  protected abstract flags(node: Node): string[]
+  protected async settled(): Promise<void> {}
+
+  protected start(node: Node): Promise<void> {
+    return node.start(this.#launcher, this.flags(node))
+  }
+
+  protected async addNode(prepare = (_: Node): void => {}): Promise<void> {
+    const node = new Node(this.files, `127.0.0.1:${await freePort()}`)
+    this.nodes = [...this.nodes, node]
+    prepare(node)
+    await this.start(node)
+  }
+
+  protected async retire(node: Node, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    await node.stop(signal)
+    this.nodes = this.nodes.filter((other) => other !== node)
+    this.#retired.push(node)
+  }
+}
+
+class OneWorker extends Shape {
+  readonly name = 'one worker'
+  protected flags = () => ['--storage.workers=1']
+}
+
+class SeveralWorkers extends Shape {
+  readonly name = 'several workers'
+  /** The number may change with each start. */
+  protected flags = () => [`--storage.workers=${2 + this.rng.below(2)}`]
+}
+
+class WithBucket extends Shape {
+  readonly name = 'a bucket'
+  #bucket: string | null = null
+
+  protected flags(): string[] {
+    const bucket = `--objstore.config={type: FILESYSTEM, config: {directory: '${this.#bucket}'}}`
+    return ['--storage.workers=1', ...(this.#bucket === null ? [] : [bucket])]
+  }
+
+  /** Uploads all blocks, and removes them from the data directory, as its retention would after a minute. */
+  override async upload(newestMs: number): Promise<void> {
+    const [node] = this.nodes
+    if (this.#bucket === null) mkdirSync((this.#bucket = join(node.home.path, 'bucket')))
+    const wantedMs = Math.floor((newestMs - 3.5 * hour) / (2 * hour)) * 2 * hour
+    const uploadedMs = async (): Promise<number> => 1000 * (await node.server.metric('promhive_history_uploaded_until_timestamp_seconds'))
+    // The first upload comes three seconds after a start, so another restart is quicker than waiting half a minute for the next one
+    const restartAndUpload = async (): Promise<boolean> => {
+      await this.restart()
+      return until('blocks are uploaded', async () => (await uploadedMs()) >= wantedMs, 6_000, 200)
+    }
+    await until('blocks are uploaded', restartAndUpload, waitMs)
+    const untilMs = await uploadedMs()
+    await node.stop('SIGTERM')
+    const uploaded = node.blocks().filter(({ maxTime }) => maxTime <= untilMs)
+    if (uploaded.length === 0) throw new Error('no block was uploaded')
+    for (const { ulid } of uploaded) rmSync(join(node.home.dataDirectory, ulid), { recursive: true })
+    this.localFromMs = untilMs
+    await this.start(node)
+  }
+}
+
+class Hive extends Shape {
+  readonly name = 'a hive'
+  #nats: NatsServers | null = null
+  #hives = 0
+  readonly #shards = [4, 8][this.rng.below(2)]
+
+  protected flags = (node: Node) => [
+    '--storage.workers=1',
+    `--cluster.nats=${this.#nats.url}`,
+    `--cluster.hive=hive-${this.#hives}`,
+    `--cluster.name=${nameOf(node)}`,
+    `--cluster.shards=${this.#shards}`,
+  ]
+
+  override async open(): Promise<void> {
+    this.#nats = await startNats()
+    await super.open()
+    await this.#growTo(3)
+  }
+
+  override async close(): Promise<void> {
+    await super.close()
+    await this.#nats?.close()
+  }
+
+  override async restore(): Promise<void> {
+    const { length } = this.nodes
+    this.#hives++
+    await super.restore()
+    await this.#growTo(length)
+  }
+
+  override join(): Promise<void> {
+    return this.#growTo(this.nodes.length + 1)
+  }
+
+  override async drain(): Promise<void> {
+    const node = this.nodes[this.rng.below(this.nodes.length)]
+    await post(this.server, '/api/v1/cluster/drain', { node: nameOf(node) })
+    const hasLeft = async (): Promise<boolean> =>
+      (await node.server.api('cluster')).nodes.every(({ name, state }) => name !== nameOf(node) || state === 'left')
+    await until('the node has left', hasLeft, waitMs, 100)
+    await this.retire(node, 'SIGTERM')
+    await this.settled()
+  }
+
+  async #growTo(nodes: number): Promise<void> {
+    while (this.nodes.length < nodes) await this.addNode()
+    await this.settled()
+  }
+
+  protected override async settled(): Promise<void> {
+    for (const { server } of this.nodes) {
+      const isSettled = async (): Promise<boolean> => {
+        const { settled, nodes, underWay } = await server.api('cluster')
+        if (!settled) throw new Error(underWay.join('; '))
+        return nodes.filter(({ alive, state }) => alive && state !== 'left').length === this.nodes.length
+      }
+      await until('the hive has settled', isSettled, waitMs, 100)
+    }
+  }
+}
+
+const nameOf = (node: Node): string => `node-${node.home.path.slice(-6).toLowerCase()}`
+
+export const shapes = { 'one worker': OneWorker, 'several workers': SeveralWorkers, 'a hive': Hive, 'a bucket': WithBucket }

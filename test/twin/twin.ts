@@ -1,0 +1,241 @@
+// One run of the twin test. Prometheus and each shape of Promhive get the same samples; only Promhive goes through the events.
+//
+//   history   remote write ─▶ event ─▶ questions, for each event        live   reload, then: event ─▶ new generation of the targets ─▶ questions
+import { setTimeout as sleep } from 'node:timers/promises'
+import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { until } from '../support/processes.ts'
+import { numbersDifference } from '../support/query-responses.ts'
+import type { Server } from '../support/server.ts'
+import { History, hour, minute, stepMs, type Size } from './history.ts'
+import { liveQuestions, matching, Questions, statusQuestion, type Past, type Question } from './questions.ts'
+import { isVersion3, startReference } from './reference.ts'
+import { post, shapes, type Event, type Programs, type Shape } from './shapes.ts'
+import { rules, targetCount, Targets } from './targets.ts'
+
+export type Plan = Readonly<{
+  seed: number
+  size: Size
+  shapes: readonly (keyof typeof shapes)[]
+  programs: Programs
+  /** Number of random questions of each kind after each event. */
+  drawn: number
+  /** Events while targets are scraped. */
+  liveEvents: readonly Event[]
+}>
+export type Outcome = { judged: number; notJudged: number; samples: number; failures: Map<string, string[]>; logs: Map<string, string> }
+
+/** Scrapes, rules and the hand-over of both in a hive take some seconds. */
+const liveWaitMs = 60_000
+
+const filesOf = (more = '') => ({
+  'rules.yml': rules,
+  'prometheus.yml': `global: {scrape_interval: 2s, evaluation_interval: 2s, external_labels: {cluster: twin}}
+storage: {tsdb: {out_of_order_time_window: 2h}}
+${more}`,
+})
+
+function shuffled<T>(rng: Rng, list: readonly T[]): T[] {
+  const left = [...list]
+  return list.map(() => left.splice(rng.below(left.length), 1)[0])
+}
+
+export async function runTwin(plan: Plan): Promise<Outcome> {
+  const twin = new Twin(plan, await startReference(filesOf()), await Targets.start(Math.min(plan.size.series / 8, 6000)))
+  try {
+    await twin.run()
+  } finally {
+    await twin.close()
+  }
+  return twin.outcome
+}
+
+class Twin {
+  readonly outcome: Outcome = { judged: 0, notJudged: 0, samples: 0, failures: new Map(), logs: new Map() }
+  readonly #plan: Plan
+  readonly #rng: Rng
+  readonly #reference: Awaited<ReturnType<typeof startReference>>
+  readonly #targets: Targets
+  readonly #past: Past
+  readonly #all: Shape[]
+  /** Shapes whose events have all succeeded. */
+  #running: Shape[]
+  #hasBucket = false
+  #event = 'start'
+
+  constructor(plan: Plan, reference, targets: Targets) {
+    this.#plan = plan
+    this.#rng = seededRng(plan.seed)
+    this.#reference = reference
+    this.#targets = targets
+    // Blocks are cut at even hours, so the same seed gives the same blocks at any time of day
+    const endMs = Math.floor((Date.now() - 15 * minute) / (2 * hour)) * 2 * hour
+    this.#past = { history: new History(this.#rng.fork(), plan.size, endMs, isVersion3), deleted: new Set(), exemplarsFromMs: 0 }
+    const rngs = Object.fromEntries(Object.keys(shapes).map((name) => [name, this.#rng.fork()]))
+    this.#running = this.#all = plan.shapes.map((name) => new shapes[name](rngs[name], plan.programs, filesOf()))
+    for (const name of plan.shapes) this.outcome.failures.set(name, [])
+  }
+
+  async run(): Promise<void> {
+    const rng = this.#rng
+    const { history } = this.#past
+    await this.#each((shape) => shape.open())
+    // Until the first block is cut, both heads have the same series
+    await this.#write(history.startMs + 2.5 * hour)
+    const isEarly = rng.chance(0.5)
+    if (!isEarly) await this.#write(history.startMs + 6 * hour)
+    await this.#apply(['upgrade'])
+    await this.#ask([...this.#historyQuestions(), ...(isEarly ? [statusQuestion()] : [])])
+    // Deletions do not reach the bucket, so the one that changes blocks comes before the first upload
+    const rounds = [
+      ...shuffled(rng, [['restart'], ['deletion'], ['deletion', 'kill']]),
+      ['compaction'],
+      ...shuffled(rng, [['join', 'upload'], ['restore'], ['deletion', 'restart']]),
+      ['drain', 'upload', 'kill'],
+    ]
+    for (const [i, events] of rounds.entries()) {
+      await this.#write(history.sentUntilMs + (history.endMs - history.sentUntilMs) / (rounds.length - i))
+      await this.#apply(events)
+      await this.#ask(this.#historyQuestions())
+    }
+    await this.#runLive()
+    this.outcome.samples = history.samples
+  }
+
+  async #runLive(): Promise<void> {
+    this.#event = 'reload'
+    const files = filesOf(this.#targets.config)
+    this.#reference.write(files)
+    await post(this.#reference.server, '/-/reload')
+    await this.#each((shape) => shape.reload(files))
+    await this.#askLive()
+    for (const event of this.#plan.liveEvents) {
+      await this.#apply([event])
+      // A server marks series as stale only if it has seen them since its start
+      await this.#each((shape) => untilScraped(shape.server, this.#targets.generation))
+      await this.#ask(liveQuestions, liveWaitMs)
+      this.#targets.generation++
+      await this.#askLive()
+    }
+    await this.#ask(this.#historyQuestions())
+  }
+
+  async #askLive(): Promise<void> {
+    await untilScraped(this.#reference.server, this.#targets.generation)
+    await this.#ask(liveQuestions, liveWaitMs)
+  }
+
+  async close(): Promise<void> {
+    for (const shape of this.#all) {
+      await shape.close()
+      this.outcome.logs.set(shape.name, shape.log)
+      for (const line of shape.log.match(/^.*BUG:.*$/gm) ?? []) this.#fail(shape, line)
+    }
+    await this.#reference.stop()
+    await this.#targets.exporter.stop()
+  }
+
+  #historyQuestions(): Question[] {
+    return new Questions(this.#rng.fork(), this.#past).all(this.#plan.drawn)
+  }
+
+  #fail(shape: Shape, problem: string): void {
+    this.outcome.failures.get(shape.name).push(`after ${this.#event}: ${problem}`)
+  }
+
+  /** A shape for which `work` throws takes no further part. */
+  async #each(work: (shape: Shape) => Promise<unknown>): Promise<void> {
+    const tried = async (shape: Shape): Promise<void> => {
+      try {
+        await work(shape)
+      } catch (thrown) {
+        this.#fail(shape, thrown.stack)
+        this.#running = this.#running.filter((other) => other !== shape)
+      }
+    }
+    await Promise.all(this.#running.map(tried))
+  }
+
+  async #write(untilMs: number): Promise<void> {
+    const { history } = this.#past
+    while (history.sentUntilMs + stepMs / 2 <= untilMs)
+      for (const body of history.nextStep())
+        await Promise.all([write(this.#reference.server, body), this.#each((shape) => write(shape.server, body))])
+  }
+
+  async #apply(events: readonly string[]): Promise<void> {
+    const { history } = this.#past
+    this.#event = `${events.join(', ')} at hour ${(history.sentUntilMs - history.startMs) / hour}`
+    if (events.includes('deletion')) await this.#delete()
+    if (events.includes('restore')) this.#past.exemplarsFromMs = history.sentUntilMs
+    this.#hasBucket ||= events.includes('upload')
+    await this.#each(async (shape) => {
+      for (const event of events) if (event !== 'deletion') await shape[event](history.sentUntilMs)
+    })
+  }
+
+  async #delete(): Promise<void> {
+    const rng = this.#rng
+    const { history, deleted } = this.#past
+    const chosen = [`job="service-${rng.below(6)}"`, `zone="zone-${rng.below(3)}"`, '__name__="http_requests_total"', 'instance="b"'][
+      rng.below(4)
+    ]
+    // Prometheus does not delete samples that arrived out of order, and version 2 fails on deleted native histograms
+    const selector = `{${chosen},__name__!~"queue_length${isVersion3 ? '' : '|.*latency|sizes'}"}`
+    const spanMs = this.#hasBucket ? 50 * minute : history.sentUntilMs - history.startMs
+    const [endMs, startMs] = [0.3 * rng.next(), 0.3 + 0.7 * rng.next()].map((part) => history.sentUntilMs - Math.ceil(part * spanMs))
+    for (const series of matching(history.series, selector)) if (series.isSent) deleted.add(series)
+    const form = { 'match[]': selector, start: String(startMs / 1000), end: String(endMs / 1000) }
+    const remove = (server: Server) => post(server, '/api/v1/admin/tsdb/delete_series', form)
+    await Promise.all([remove(this.#reference.server), this.#each((shape) => remove(shape.server))])
+  }
+
+  /** @param waitMs how long a response may differ, for samples that each server makes in its own time. */
+  async #ask(questions: readonly Question[], waitMs = 0): Promise<void> {
+    const deadline = performance.now() + waitMs
+    for (const question of questions) {
+      const wanted = await question.request(this.#reference.server).catch(() => null)
+      this.outcome[wanted === null ? 'notJudged' : 'judged']++
+      if (wanted === null) continue
+      await this.#each(async (shape) => {
+        if (question.localFromMs < shape.localFromMs) return
+        let problem = await problemOf(question, wanted, shape.server)
+        while (problem !== null && performance.now() < deadline) {
+          await sleep(300)
+          problem = await problemOf(question, wanted, shape.server)
+        }
+        if (problem !== null) this.#fail(shape, `${question.text}: ${problem}`)
+      })
+    }
+  }
+}
+
+async function problemOf({ request, optional }: Question, wanted: Map<string, string[]>, server: Server): Promise<string | null> {
+  const required = (numbers: Map<string, string[]>) =>
+    optional === undefined ? numbers : new Map([...numbers].filter(([key]) => !optional.has(key)))
+  try {
+    return numbersDifference(required(wanted), required(await request(server)))
+  } catch (thrown) {
+    return `failed: ${thrown.message}`
+  }
+}
+
+/** Sends a request again after a 503, as a sender does. */
+async function write({ url }: Server, body: Uint8Array): Promise<void> {
+  const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Write-Version': '0.1.0' }
+  for (let attempt = 1; ; attempt++) {
+    const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
+    const text = await response.text()
+    if (response.ok) return
+    if (response.status !== 503 || attempt === 60) throw new Error(`remote write: ${response.status} ${text}`)
+    await sleep(500)
+  }
+}
+
+/** Waits until the server has scraped this generation from all targets, and has then evaluated all rules. */
+async function untilScraped(server: Server, generation: number): Promise<void> {
+  const after = (selector: string, seconds: number): string => `count(timestamp(${selector}) > ${seconds})`
+  const scraped = `${after('generation', Date.now() / 1000)} and count(generation == ${generation}) == ${targetCount}`
+  await until('all targets are scraped', async () => (await server.value(scraped)) === targetCount, liveWaitMs, 200)
+  const evaluated = ['job:wait_seconds:p90', 'ALERTS'].map((name) => after(name, Date.now() / 1000)).join(' and ')
+  await until('all rules are evaluated', async () => (await server.value(evaluated)) > 0, liveWaitMs, 200)
+}
