@@ -12,6 +12,7 @@ import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../src/tsdb/head/head.ts'
@@ -82,6 +83,18 @@ it.each([
   for (const { fromMs } of heads) expect(Math.abs(world.clock.nowMs() - fromMs)).toBeLessThan(3 * smallWorld.chunkRangeMs)
   await one.restart('crash')
   await one.check()
+})
+
+it('a backup has the samples of both times', { timeout }, async () => {
+  const { world, ...one } = await server()
+  world.clock.jumpWall(year)
+  await one.scrape(2)
+  world.clock.jumpWall(-year)
+  await one.scrape(2)
+  world.disk.makeDirectory('/backup')
+  await world.run(one.storage().workers.askAll(operations.snapshotTo, { directory: '/backup', skipHead: false }))
+  const [{ stats, minTime, maxTime }] = blockNames(world.disk, '/backup').map((ulid) => readMeta(world.disk, `/backup/${ulid}`))
+  expect([stats.numSamples, minTime < startMs + day, maxTime > startMs + year]).toEqual([12, true, true])
 })
 
 it('cuts a window again when its time really comes', { timeout }, async () => {
@@ -186,14 +199,12 @@ it.each([
   const upAt = async () =>
     (
       await world.run(
-        world
-          .node('a')
-          .storage.holders.askAll(operations.samples, {
-            ...everything,
-            matchers: [{ name: '__name__', kind: '=', value: 'up' }],
-            startMs: world.clock.nowMs() - 15_000,
-            endMs: world.clock.nowMs(),
-          }),
+        world.node('a').storage.holders.askAll(operations.samples, {
+          ...everything,
+          matchers: [{ name: '__name__', kind: '=', value: 'up' }],
+          startMs: world.clock.nowMs() - 15_000,
+          endMs: world.clock.nowMs(),
+        }),
       )
     ).flat()
   expect((await upAt()).length).toBeGreaterThan(0)

@@ -13,7 +13,11 @@ import { smallWorld, StorageWorld } from '../support/storage-world.ts'
 
 const startMs = 1_699_999_920_000
 
-it.each([true, false])('st-storage %s', async (startTimes) => {
+it.each([
+  [true, 0],
+  [false, 0],
+  [true, 365 * 86_400_000],
+])('st-storage %s, after a clock that was %i ms ahead', async (startTimes, aheadMs) => {
   const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, { ...smallWorld, outOfOrderTimeWindowMs: 600_000, startTimes })
   let storage = (await world.open())!
   /** By series and time. */
@@ -47,6 +51,14 @@ it.each([true, false])('st-storage %s', async (startTimes) => {
     expect(found).toEqual(written)
   }
   let began = startMs - 5_000
+  if (aheadMs > 0) {
+    await append(startMs - 1_000, began)
+    world.clock.jumpWall(aheadMs)
+    await append(world.clock.nowMs(), world.clock.nowMs() - 1)
+    // samples of the wrong time lose their start times
+    for (const name of ['c', 'h']) written.delete(`${name} ${world.clock.nowMs()}`)
+    world.clock.jumpWall(-aheadMs)
+  }
   for (let round = 1; round <= 36; round++) {
     await world.clock.advance(30_000)
     const now = Math.floor(world.clock.nowMs() / 1000) * 1000
