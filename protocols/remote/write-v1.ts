@@ -183,6 +183,8 @@ export class WriteV1Decoder extends WriteDecoder {
   #scattered(start: number, end: number): void {
     const reader = this.reader
     const { bytes, view } = reader
+    // A label with a padded tag is not recognized in the copy either, and would be copied without end
+    if (bytes === this.#gathered) throw reader.problem('a label with a padded tag', 0)
     const size = end - start
     if (this.#gathered.length < size) this.#gathered = new Uint8Array(size * 2)
     const gathered = this.#gathered

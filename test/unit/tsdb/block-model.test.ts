@@ -51,10 +51,10 @@ function world() {
 
 const samplesAt = (times: readonly number[], value: number) => new Map(times.map((time) => [time, String(value + time)]))
 
-// 32: every such symbol and value is remembered; 4,096: entries written at once; 65,536: cached symbols; 4 million entries: postings in several passes
-it.each([1, 32, 33, 65, 4097, ...(isLong ? [4096, 70_000, 800_000] : [])])(
+// 32: every such symbol and value is remembered; 4,096: entries written at once; 65,536: cached symbols
+it.each([1, 32, 33, 65, 4097, ...(isLong ? [4096, 70_000] : [])])(
   '%i series are written, deleted and compacted',
-  { timeout: 1_800_000 },
+  { timeout: 600_000 },
   (count) => {
     const rng = seededRng(modelSeed + count)
     const { open, write, compact } = world()
@@ -96,12 +96,13 @@ it('long labels, many labels and many chunks need more than the first read, and 
     samples: samplesAt([1], count),
   }))
   const deep = [64, 65, 900].map((count) => ({ labels: ['b', `${count}`], samples: samplesAt(times(count), 0.1) }))
-  // Two bytes for each name and value: more than 4 MB
+  // Two bytes for each name and value: more than 4 MB. With more than 4 million label pairs, the postings are written in several passes
   const shared = wide[2]!.labels
-  const many = times(1100).map((n) => ({ labels: ['c', `${n}`, ...shared], samples: samplesAt([1], n) }))
+  const many = times(isLong ? 4300 : 1100).map((n) => ({ labels: ['c', `${n}`, ...shared], samples: samplesAt([1], n) }))
   const model = [...long, ...wide, ...deep, ...many]
   const block = world().write(model, 1)
   expectSelection(block, model, [{ name: 'c', kind: '=~', value: '|0|5..000|1099000' }])
+  expect(block.index.postingsOf(shared.at(-2)!, shared.at(-1)!).length).toBe(many.length + 1)
   for (const { labels } of long) expectSelection(block, long, [{ name: 'a', kind: '=', value: labels[1]! }])
 })
 

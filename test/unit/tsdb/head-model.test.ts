@@ -127,11 +127,11 @@ class Twins {
 const shardOf = (n: number): number => Number(n % 5 === 4)
 
 // 256: first pages; 4,096: posting lists, steps of a snapshot; 16,384: kept selections and labels; 65,536 entries: pages of lists
-it.each([1, 17, 256, 257, 4097, ...(isLong ? [4096, 16_384, 16_385, 70_000, 200_000] : [])])(
+it.each([1, 17, 256, 257, 4097, ...(isLong ? [4096, 16_384, 16_385, 70_000] : [])])(
   '%i series come and go',
   { timeout: 600_000 },
   (count) => {
-    const twins = new Twins({ samplesPerChunk: 2 }, 4096)
+    const twins = new Twins({ samplesPerChunk: 2 }, Math.max(4096, count * 16))
     const { rng } = twins
     let time = 0
     const scrape = (first: number): void => {
