@@ -67,6 +67,7 @@ export abstract class Shape {
   localFromMs = -Infinity
   protected nodes: Node[] = []
   protected readonly rng: Rng
+  protected readonly shards: number
   protected files: Files
   readonly #retired: Node[] = []
   readonly #programs: Programs
@@ -74,6 +75,7 @@ export abstract class Shape {
 
   constructor(rng: Rng, programs: Programs, files: Files) {
     this.rng = rng
+    this.shards = [4, 4, 8][rng.below(3)]
     this.#programs = programs
     this.#launcher = programs.released
     this.files = files
@@ -154,7 +156,7 @@ export abstract class Shape {
   protected async settled(): Promise<void> {}
 
   protected start(node: Node): Promise<void> {
-    return node.start(this.#launcher, this.flags(node))
+    return node.start(this.#launcher, [`--storage.shards=${this.shards}`, ...this.flags(node)])
   }
 
   protected async addNode(prepare = (_: Node): void => {}): Promise<void> {
@@ -217,14 +219,13 @@ class Hive extends Shape {
   readonly name = 'a hive'
   #nats: NatsServers | null = null
   #hives = 0
-  readonly #shards = [4, 8][this.rng.below(2)]
 
   protected flags = (node: Node) => [
     '--storage.workers=1',
     `--cluster.nats=${this.#nats.url}`,
     `--cluster.hive=hive-${this.#hives}`,
     `--cluster.name=${nameOf(node)}`,
-    `--cluster.shards=${this.#shards}`,
+    `--cluster.shards=${this.shards}`,
   ]
 
   override async open(): Promise<void> {

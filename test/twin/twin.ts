@@ -24,6 +24,8 @@ export type Plan = Readonly<{
 }>
 export type Outcome = { judged: number; notJudged: number; samples: number; failures: Map<string, string[]>; logs: Map<string, string> }
 
+/** The part of the history that is written before each round of events. Blocks are not merged before its second half. */
+const writtenShares = [0.35, 0.6, 0.73, 0.86, 1]
 /** Scrapes, rules and the hand-over of both in a hive take some seconds. */
 const liveWaitMs = 60_000
 
@@ -67,8 +69,8 @@ class Twin {
     this.#rng = seededRng(plan.seed)
     this.#reference = reference
     this.#targets = targets
-    // Blocks are cut at even hours, so the same seed gives the same blocks at any time of day
-    const endMs = Math.floor((Date.now() - 15 * minute) / (2 * hour)) * 2 * hour
+    // Blocks are merged in aligned ranges of six hours, so the same seed gives the same blocks at any time of day
+    const endMs = Math.floor((Date.now() - 15 * minute) / (6 * hour)) * 6 * hour
     this.#past = { history: new History(this.#rng.fork(), plan.size, endMs, isVersion3), deleted: new Set(), exemplarsFromMs: 0 }
     const rngs = Object.fromEntries(Object.keys(shapes).map((name) => [name, this.#rng.fork()]))
     this.#running = this.#all = plan.shapes.map((name) => new shapes[name](rngs[name], plan.programs, filesOf()))
@@ -85,15 +87,16 @@ class Twin {
     if (!isEarly) await this.#write(history.startMs + 6 * hour)
     await this.#apply(['upgrade'])
     await this.#ask([...this.#historyQuestions(), ...(isEarly ? [statusQuestion()] : [])])
+    const [early, late] = shuffled(rng, ['restart', 'kill'])
     // Deletions do not reach the bucket, so the one that changes blocks comes before the first upload
     const rounds = [
-      ...shuffled(rng, [['restart'], ['deletion'], ['deletion', 'kill']]),
-      ['compaction'],
-      ...shuffled(rng, [['join', 'upload'], ['restore'], ['deletion', 'restart']]),
-      ['drain', 'upload', 'kill'],
+      ['deletion', early],
+      ['compaction', 'join', 'upload'],
+      ...shuffled(rng, [['restore'], ['deletion']]),
+      ['drain', 'upload', late],
     ]
     for (const [i, events] of rounds.entries()) {
-      await this.#write(history.sentUntilMs + (history.endMs - history.sentUntilMs) / (rounds.length - i))
+      await this.#write(history.startMs + (history.endMs - history.startMs) * writtenShares[i])
       await this.#apply(events)
       await this.#ask(this.#historyQuestions())
     }
@@ -103,6 +106,8 @@ class Twin {
 
   async #runLive(): Promise<void> {
     this.#event = 'reload'
+    // The series of the history now leave the head, and their exemplars with them
+    this.#past.exemplarsFromMs = this.#past.history.endMs
     const files = filesOf(this.#targets.config)
     this.#reference.write(files)
     await post(this.#reference.server, '/-/reload')
