@@ -6,7 +6,7 @@ import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { silentMs } from '../membership/liveness.ts'
 import { tellerOf, type Membership } from '../membership/membership.ts'
-import { publisherEpochs } from '../storage-shard/shard.ts'
+import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { HiveLog } from './hive-log.ts'
 
 /** `isPartial`: the copy lacks older records, so that it may have taken samples that whole copies refuse. */

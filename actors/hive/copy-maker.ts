@@ -7,7 +7,7 @@ import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { blockNames, deleteBlock } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import type { CopiedFile, ShardCopy } from '../../protocols/bus/peer-message.ts'
-import { shardDirectory } from '../storage-shard/shard-files.ts'
+import { shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
 
 export type CopyMakerParts = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>

@@ -3,8 +3,8 @@
 // A node holds them in memory only. So each request names the record before its first one, and a node that lacks this record gets all of them again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { EarlyRequest, KeptId, PeerRequest } from '../../protocols/bus/peer-message.ts'
-import { operations } from '../storage-shard/operations.ts'
-import type { StorageWorkers } from '../storage-shard/workers.ts'
+import { operations } from '../storage-shard/shared/operations.ts'
+import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Spool } from './spool.ts'
 

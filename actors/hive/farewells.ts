@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
-import { publisherEpochs } from '../storage-shard/shard.ts'
+import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 
 export type FarewellsParts = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 

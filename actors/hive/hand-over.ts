@@ -4,8 +4,8 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../src/model/appender.ts'
 import { labelsKey } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { operations, type SeriesColumns } from '../storage-shard/operations.ts'
-import type { StorageWorkers } from '../storage-shard/workers.ts'
+import { operations, type SeriesColumns } from '../storage-shard/shared/operations.ts'
+import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 
 export type HandOverParts = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
 

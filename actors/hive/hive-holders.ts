@@ -1,7 +1,7 @@
 // Queries to the whole hive: each shard is read from the first living node with a whole copy. That node applies a record before the record's writer gets the
 // acknowledgement, so its answer contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
 // are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their copies have all known records.
-// Shards without an answer, and samples that this part of the hive may lack, are gaps in the answer (storage-shard/gaps.ts), which the caller receives.
+// Shards without an answer, and samples that this part of the hive may lack, are gaps in the answer (actors/storage-shard/shared/gaps.ts), which the caller receives.
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -9,8 +9,8 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import { decodeTable, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
-import type { Gaps } from '../storage-shard/gaps.ts'
-import { operations, type Operation, type SeriesHolders } from '../storage-shard/operations.ts'
+import type { Gaps } from '../storage-shard/shared/gaps.ts'
+import { operations, type Operation, type SeriesHolders } from '../storage-shard/shared/operations.ts'
 import { firstOf, type Membership } from '../membership/membership.ts'
 import { quietMsMax } from './hive-log.ts'
 import type { Peers } from './peers.ts'

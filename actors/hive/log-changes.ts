@@ -12,7 +12,7 @@ import { logOf, nextLog, type GoneRecords, type TableRow } from '../../protocols
 import type { PeerView } from '../../protocols/bus/peer-message.ts'
 import { lostMs } from '../membership/liveness.ts'
 import type { Membership } from '../membership/membership.ts'
-import type { CopyPlace } from '../storage-shard/other-copies.ts'
+import type { CopyPlace } from '../storage-shard/main/other-copies.ts'
 import type { Peers } from './peers.ts'
 
 export type LogChangesParts = Readonly<{

@@ -8,7 +8,7 @@ import type { Base } from '../remote-write/announced.ts'
 import { RemoteWrite, type KeptLog, type RemoteWriteParts } from '../remote-write/manager.ts'
 import { RemoteWriteMetrics } from '../remote-write/metrics.ts'
 import { PlacesFile, type PlacesKeeper } from '../remote-write/places-file.ts'
-import { operations } from '../storage-shard/operations.ts'
+import { operations } from '../storage-shard/shared/operations.ts'
 import { encodeSent } from './sent-places.ts'
 import { ShardSender, type SenderConfig, type ShardSenderParts } from './shard-sender.ts'
 

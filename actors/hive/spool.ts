@@ -7,7 +7,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { markKept } from '../../protocols/bus/write-batch.ts'
-import type { RecordId } from '../storage-shard/operations.ts'
+import type { RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
 
 export type SpoolParts = Readonly<{

@@ -5,9 +5,9 @@ import { offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
 import { labelsKey } from '../../src/model/labels.ts'
-import { publisherEpochs } from '../storage-shard/shard.ts'
+import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { Base } from '../remote-write/announced.ts'
-import type { SeriesColumns } from '../storage-shard/operations.ts'
+import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 
 /** The number of offsets at the end of a log's range that represent seconds: no log has enough records to reach them. */
 const seconds = 2 ** 30

@@ -3,8 +3,8 @@
 // Browsers ask for all label names and values with every page and every key. Answers without selectors are cached. They stay valid until a series is added or removed, which the
 // worker signals by a number in shared memory. So these answers do not wait while the worker is busy with queries.
 import type { Cancellation } from '../../src/base/cancel.ts'
-import type { StorageWorkers } from '../storage-shard/workers.ts'
-import { operations, type Holds, type ListAnswer, type ListRequest } from '../storage-shard/operations.ts'
+import type { StorageWorkers } from '../storage-shard/main/workers.ts'
+import { operations, type Holds, type ListAnswer, type ListRequest } from '../storage-shard/shared/operations.ts'
 
 /** Number of cached answers, and limit of the size of each. */
 const answersMax = 64

@@ -1,7 +1,7 @@
 // Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Of several workers, one coordinates:
 //
 //   main ─queryStart─▶ coordinator: plan ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ answer
-import type { WorkerState, Answer, Handlers, RequestContext } from '../storage-shard/worker-state.ts'
+import type { WorkerState, Answer, Handlers, RequestContext } from '../storage-shard/worker/state.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SharedPages } from '../../src/base/shared-pages.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
@@ -29,7 +29,7 @@ import { queryValueSteps } from '../../src/promql/result-json.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
 import { remotePart } from '../remote-read/series-part.ts'
 import { mergedSource, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
-import { WrittenAnswer } from '../storage-shard/worker-answer.ts'
+import { WrittenAnswer } from '../storage-shard/worker/written-response.ts'
 import type {
   CostResponse,
   LeavesRequest,

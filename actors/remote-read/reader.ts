@@ -18,7 +18,7 @@ import type { Http, HttpClient } from '../../src/ports/http.ts'
 import { decodeChunk, isChunkEncoding } from '../../src/tsdb/chunks/decode.ts'
 import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../protocols/remote/read-chunks.ts'
 import { decodeReadResponse, encodeReadRequest, type AskedQuery } from '../../protocols/remote/read-client.ts'
-import type { SeriesColumns } from '../storage-shard/operations.ts'
+import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 
 export type RemoteReadParts = Readonly<{
   http: Http

@@ -4,7 +4,7 @@
 import { growTo } from '../../src/base/grow-column.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { publisherEpochs } from '../storage-shard/shard.ts'
+import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 
 /** All announcements of a publisher, in records with at most one sample per series, which has the time of its newest one. `sequence` is that of the publisher's last record. */
 export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; records: readonly Uint8Array[] }>
@@ -59,7 +59,7 @@ export class AnnouncedSeries {
     if (this.#isShared) (this.#current.refused ??= new Set()).add(entry)
   }
 
-  /** Follows the same rules as the storage (actors/storage-shard/shard.ts). Returns null if the node has restarted since. */
+  /** Follows the same rules as the storage (actors/storage-shard/worker/shard.ts). Returns null if the node has restarted since. */
   #begin(id: number): Publisher | null {
     const node = Math.floor(id / publisherEpochs)
     for (const [other, publisher] of this.#publishers) {

@@ -4,8 +4,8 @@ import { nodeClock } from '../ports/node/clock.ts'
 import { nodeDisk } from '../ports/node/disk.ts'
 import { nodeRandom } from '../ports/node/random.ts'
 import { inNextTurn } from '../ports/node/turn.ts'
-import { startWorker } from '../../actors/storage-shard/worker.ts'
-import type { WorkerSetup } from '../../actors/storage-shard/worker-protocol.ts'
+import { startWorker } from '../../actors/storage-shard/worker/worker.ts'
+import type { WorkerSetup } from '../../actors/storage-shard/shared/worker-protocol.ts'
 
 export function worker(port: WorkerPort, setup: unknown): void {
   startWorker(port, setup as WorkerSetup, { disk: nodeDisk(), clock: nodeClock(), random: nodeRandom(), nextTurn: inNextTurn })

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { goneStatus } from '../../actors/hive/gone-news.ts'
 import { writeEveryMs } from '../../actors/hive/received-records.ts'
-import { operations } from '../../actors/storage-shard/operations.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
 import { calm } from '../../src/server/simulation/faults.ts'

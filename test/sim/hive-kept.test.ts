@@ -1,7 +1,7 @@
 // A second fault while the NATS servers are away. A copy that has missed kept records gets them later, and says so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../actors/storage-shard/gaps.ts'
-import { operations } from '../../actors/storage-shard/operations.ts'
+import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
 import { alertmanagers, hosts } from '../../src/server/simulation/configuration.ts'

@@ -1,7 +1,7 @@
 // Nodes go to other, empty NATS servers one after the other. What the last one wrote meanwhile is in no whole copy when the new logs begin.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/operations.ts'
-import { Gaps } from '../../actors/storage-shard/gaps.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { runningHive } from '../support/running-hive.ts'
 
 const names = ['a', 'b', 'c']

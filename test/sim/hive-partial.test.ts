@@ -1,7 +1,7 @@
 // While all nodes with a whole copy of a shard are away, another node makes a partial copy from the log. It never passes for a whole one.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../actors/storage-shard/gaps.ts'
-import { operations } from '../../actors/storage-shard/operations.ts'
+import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'

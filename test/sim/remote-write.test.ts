@@ -2,7 +2,7 @@
 // program ends, every sample comes, in order, and none twice where it was answered.
 import { describe, expect, it } from 'vitest'
 import { RemoteWrite } from '../../actors/remote-write/manager.ts'
-import { operations } from '../../actors/storage-shard/operations.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'

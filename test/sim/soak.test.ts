@@ -10,7 +10,7 @@ import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import type { QueryRequest } from '../../actors/query/query-protocol.ts'
-import { operations } from '../../actors/storage-shard/operations.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { StorageWorld, type WorldOptions } from '../support/storage-world.ts'
 
 const long = process.env['LONG'] === '1'

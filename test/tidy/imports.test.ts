@@ -103,6 +103,13 @@ it('folders import only what they may', () => {
   expect(broken.map(([path, imported]) => `${path} imports ${imported}`)).toEqual([])
 })
 
+it('the two threads of the storage import only what is in its shared folder from each other', () => {
+  const side = (path: string) => /^actors\/storage-shard\/(main|worker|shared)\//.exec(path)?.[1]
+  const inside = relativeImports().filter(([path, imported]) => side(path) && side(imported))
+  expect(inside.length).toBeGreaterThan(50)
+  expect(inside.filter(([path, imported]) => side(imported) !== 'shared' && side(imported) !== side(path))).toEqual([])
+})
+
 it('only the composition root names adapters', () => {
   const broken = relativeImports().filter(
     ([path, imported]) =>

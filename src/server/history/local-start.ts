@@ -1,5 +1,5 @@
-import { Gaps } from '../../../actors/storage-shard/gaps.ts'
-import { operations } from '../../../actors/storage-shard/operations.ts'
+import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../storage/storage.ts'

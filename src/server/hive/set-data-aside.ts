@@ -4,7 +4,7 @@ import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock } from '../../tsdb/block/directory.ts'
 import { readMeta, writeMeta } from '../../tsdb/block/meta.ts'
 import { broughtDirectory } from '../../../actors/hive/brought-blocks.ts'
-import { operations } from '../../../actors/storage-shard/operations.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { Storage } from '../storage/storage.ts'
 
 /** @param openAlone opens the storage as that of a single node. */

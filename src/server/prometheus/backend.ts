@@ -38,8 +38,8 @@ import { maxBlockMs } from '../storage/node-storage.ts'
 import { consoles } from './pages.ts'
 import { adminBackend, type NodeAdmin, selectExemplars, seriesBackend, tsdbStatus } from './series-backend.ts'
 import type { Settings } from './settings.ts'
-import type { ReplayProgress } from '../../../actors/storage-shard/workers.ts'
-import { operations } from '../../../actors/storage-shard/operations.ts'
+import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { Storage } from '../storage/storage.ts'
 
 export type BackendParts = Readonly<{

@@ -10,7 +10,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { withExternalLabels, withoutExternalLabels } from '../../promql/external-labels.ts'
 import { parseExpr } from '../../promql/parse.ts'
 import { printExpr } from '../../promql/print.ts'
-import { writeLabelSets } from '../../../actors/storage-shard/worker-requests.ts'
+import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
 
 /** @param external the labels now; a reload may change them. */
 export function labelledQueries(backend: QueryBackend, external: () => Labels, features: PromqlFeatures): QueryBackend {

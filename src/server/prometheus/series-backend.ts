@@ -14,21 +14,21 @@ import { type TsdbStatus } from '../../api/prometheus/status-routes.ts'
 import { LabelLists } from '../../../actors/query/label-lists.ts'
 import type { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { RemoteRead } from '../../../actors/remote-read/reader.ts'
-import type { LogAppender } from '../../../actors/storage-shard/appender.ts'
-import type { StorageWorkers } from '../../../actors/storage-shard/workers.ts'
-import { writeLabelSets } from '../../../actors/storage-shard/worker-requests.ts'
+import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
+import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
 import { cardinalityOfAll } from '../../tsdb/head/cardinality.ts'
 import type { Storage } from '../storage/storage.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import { Gaps } from '../../../actors/storage-shard/gaps.ts'
+import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
 import {
   operations,
   type LatestAnswer,
   type Operation,
   type SelectRequest,
   type SeriesHolders,
-} from '../../../actors/storage-shard/operations.ts'
+} from '../../../actors/storage-shard/shared/operations.ts'
 import type { Random } from '../../ports/random.ts'
 
 /**

@@ -56,7 +56,7 @@ import { openTracing } from '../tracing.ts'
 import { agentMetrics } from '../storage/agent-metrics.ts'
 import { storageMetrics } from '../storage/storage-metrics.ts'
 import { questions } from '../../../protocols/bus/control.ts'
-import { operations } from '../../../actors/storage-shard/operations.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { takeOver } from '../storage/takeover.ts'
 
 export type ServerParts = Readonly<{

@@ -4,7 +4,7 @@
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
 import type { HistoryQueries } from '../../../actors/history/querying.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
-import { startWorker } from '../../../actors/storage-shard/worker.ts'
+import { startWorker } from '../../../actors/storage-shard/worker/worker.ts'
 import { simulatedNats, type SimulatedNats } from '../../../cluster/simulated/nats.ts'
 import { peerSecretHeader } from '../../../protocols/bus/peer-message.ts'
 import { readAlerts } from '../../api/alertmanager/alert-routes.ts'

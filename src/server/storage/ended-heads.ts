@@ -5,9 +5,9 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock, sweepUnfinished } from '../../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
-import { operations } from '../../../actors/storage-shard/operations.ts'
-import type { HeadState } from '../../../actors/storage-shard/worker-protocol.ts'
-import type { StorageWorkers } from '../../../actors/storage-shard/workers.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import type { HeadState } from '../../../actors/storage-shard/shared/worker-protocol.ts'
+import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 
 export type EndedHeadsParts = Readonly<{
   options: Readonly<{ dataDirectory: string; chunkRangeMs: number }>

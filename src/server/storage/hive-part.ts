@@ -2,10 +2,10 @@
 import type { HiveRemoteWriteParts } from '../../../actors/hive/remote-write.ts'
 import type { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
 import type { RemoteWrite } from '../../../actors/remote-write/manager.ts'
-import type { LogAppender, RecordLog } from '../../../actors/storage-shard/appender.ts'
-import type { SeriesHolders } from '../../../actors/storage-shard/operations.ts'
-import type { OtherCopies } from '../../../actors/storage-shard/other-copies.ts'
-import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/workers.ts'
+import type { LogAppender, RecordLog } from '../../../actors/storage-shard/main/appender.ts'
+import type { SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
+import type { OtherCopies } from '../../../actors/storage-shard/main/other-copies.ts'
+import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 
 /** The functions that differ in a hive: all nodes share the log, this node has copies of some shards, and other nodes answer for the others. */
 export interface HivePart extends OtherCopies {

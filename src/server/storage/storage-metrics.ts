@@ -1,9 +1,9 @@
 // Metrics of the storage with Prometheus' names, from the status of the storage workers and the log.
 import { largest, smallest } from '../../base/extremes.ts'
 import type { MetricFamily, MetricKind, MetricSample } from '../../base/metrics.ts'
-import type { WorkerStatus } from '../../../actors/storage-shard/worker-protocol.ts'
-import { operations } from '../../../actors/storage-shard/operations.ts'
-import { counted } from '../../../actors/storage-shard/shard.ts'
+import type { WorkerStatus } from '../../../actors/storage-shard/shared/worker-protocol.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { counted } from '../../../actors/storage-shard/shared/counts.ts'
 import type { Storage } from './storage.ts'
 
 type Row = readonly [kind: MetricKind, name: string, help: string, value: number | readonly MetricSample[]]

@@ -1,6 +1,6 @@
 // The options of a node's storage.
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
-import type { BlockOptions } from '../../../actors/storage-shard/worker-protocol.ts'
+import type { BlockOptions } from '../../../actors/storage-shard/shared/worker-protocol.ts'
 
 export type StorageOptions = Readonly<{
   dataDirectory: string

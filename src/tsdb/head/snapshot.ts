@@ -43,7 +43,7 @@ export type PublisherState = Readonly<{ id: number; lastSequence: number; refs: 
 export type ShardState = Readonly<{
   shard: number
   applied: number
-  /** Offset where the log begins, and since when samples of which age have arrived (actors/storage-shard/arrivals.ts). Missing in older snapshots. */
+  /** Offset where the log begins, and since when samples of which age have arrived (actors/storage-shard/worker/arrivals.ts). Missing in older snapshots. */
   log?: number
   arrivals?: Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
   /** Samples before this time may be missing. Undefined: none are missing. */

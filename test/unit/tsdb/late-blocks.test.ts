@@ -1,6 +1,6 @@
 // Which of several late samples with the same time counts, whatever blocks they are in.
 import { expect, it } from 'vitest'
-import { byRank } from '../../../actors/storage-shard/block-owners.ts'
+import { byRank } from '../../../actors/storage-shard/worker/block-owners.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'

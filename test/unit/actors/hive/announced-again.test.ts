@@ -1,9 +1,10 @@
 // A copy of a shard that begins in the middle of the log has missed which series the refs of writers stand for. Whoever writes hears of that, and announces them again.
 import { expect, it } from 'vitest'
 import { HiveLog } from '../../../../actors/hive/hive-log.ts'
-import { LogAppender } from '../../../../actors/storage-shard/appender.ts'
-import { giveBackRefs, newOutbox, takeRef } from '../../../../actors/storage-shard/shard-outbox.ts'
-import { countsLength, Shard } from '../../../../actors/storage-shard/shard.ts'
+import { LogAppender } from '../../../../actors/storage-shard/main/appender.ts'
+import { giveBackRefs, newOutbox, takeRef } from '../../../../actors/storage-shard/main/shard-outbox.ts'
+import { countsLength } from '../../../../actors/storage-shard/shared/counts.ts'
+import { Shard } from '../../../../actors/storage-shard/worker/shard.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'

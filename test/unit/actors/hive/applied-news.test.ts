@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { AppliedNews } from '../../../../actors/hive/applied-news.ts'
-import { publisherEpochs } from '../../../../actors/storage-shard/shard.ts'
+import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
 const answering = { sinceFailureMs: Infinity }
 

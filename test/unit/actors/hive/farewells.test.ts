@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
 import { Farewells } from '../../../../actors/hive/farewells.ts'
-import { publisherEpochs } from '../../../../actors/storage-shard/shard.ts'
+import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
 it('ends the lives of nodes that have left and are silent for hours', async () => {
   const startMs = 1.7e12

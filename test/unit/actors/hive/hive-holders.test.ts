@@ -3,8 +3,8 @@ import { expect, it } from 'vitest'
 import { PromhiveError } from '../../../../src/base/errors.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { HiveHolders } from '../../../../actors/hive/hive-holders.ts'
-import { Gaps } from '../../../../actors/storage-shard/gaps.ts'
-import { operations } from '../../../../actors/storage-shard/operations.ts'
+import { Gaps } from '../../../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../../../actors/storage-shard/shared/operations.ts'
 
 const nowMs = 1.7e12
 /** Shard 0 is first on this node, node 1; shard 1 on node 2; shard 2 on node 3. */

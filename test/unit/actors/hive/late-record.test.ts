@@ -14,7 +14,9 @@ import { openEmbeddedLog } from '../../../../cluster/embedded/log.ts'
 import { WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 import { HiveLog } from '../../../../actors/hive/hive-log.ts'
 import { Spool } from '../../../../actors/hive/spool.ts'
-import { countsLength, publisherEpochs, Shard } from '../../../../actors/storage-shard/shard.ts'
+import { countsLength } from '../../../../actors/storage-shard/shared/counts.ts'
+import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
+import { Shard } from '../../../../actors/storage-shard/worker/shard.ts'
 
 it('has the samples of a record that was sent, kept and came late', async () => {
   const startMs = 1.7e12

@@ -1,0 +1,581 @@
+// The publisher of one node, through which all samples are written to the logs of the shards.
+//
+//   append ─▶ split by shard into builders ─▶ record ─▶ Log ─▶ durable ─▶ applied by the shard ─▶ the caller's promise
+//
+// There is only one unacknowledged record per shard at a time, which keeps the order; under load, records become larger instead of latency longer. Rejected samples are
+// reported by their index in the record, so that each caller gets its own results, even if a record contains samples of several callers.
+import { assert } from '../../../src/base/assert.ts'
+import { ByteWriter } from '../../../src/base/bytes.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { limits } from '../../../src/base/limits.ts'
+import type { AppendResult, Appender, HistogramSample, SampleBatch, SeriesHandle } from '../../../src/model/appender.ts'
+import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
+import type { Labels } from '../../../src/model/labels.ts'
+import type { Matcher } from '../../../src/model/matcher.ts'
+import { untilMark, type Clock } from '../../../src/ports/clock.ts'
+import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
+import { HistogramOrder } from '../shared/histogram-order.ts'
+import type { OpenSeries } from './open-series.ts'
+import { PendingAppend } from './pending-append.ts'
+import { giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
+import { readRefusals, unannounced } from '../shared/refusals.ts'
+import { counted } from '../shared/counts.ts'
+import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
+import { decodeWriteBatch, markClockCheck, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+
+/** A log, or a wrapper that keeps records while the log is away. `kept`: the record is durable, and is appended to the log later. */
+export interface RecordLog {
+  append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'kept' }>>
+}
+
+export type AppenderOptions = Readonly<{
+  log: RecordLog
+  clock: Clock
+  /** A power of two. */
+  shards: number
+  publisher: number
+  /** How long a lingering append may wait for others, to share their record. */
+  lingerMs: number
+  /** How long an append waits to be applied once it is durable. */
+  appliedWaitMs: number
+  /** Bytes in records that are not applied yet before appends are refused. */
+  outstandingBytesMax: number
+  /** Largest record that the log takes; default: no bound. */
+  recordBytesMax?: number
+  /** Whether every record of a shard is applied. Only set if a lost log may be replaced by one that lacks announcements of series. */
+  isSettled?: (shard: number) => boolean
+  /** Has all open series of a shard announced again before its next record. */
+  announceAgain?: (shard: number) => void
+  /** Why writes other than scrapes are refused at present; null if they are taken. */
+  refusal?: () => string | null
+  /** Samples up to this age are never too old for a shard. Older ones may be, so their append fails unless a whole copy says whether it took them. Default: no limit. */
+  safeAgeMs?: number
+  /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
+  forgetMs?: number
+  /** Start times of samples are stored. Default: they are left out. */
+  storesStartTimes?: boolean
+}>
+
+/** Pause after a kept record. Kept records go to the log one by one later, so few full ones are better than many small ones. */
+const keptPauseMs = 250
+const sealBytesMax = limits.batchBytes * 4
+/** The number of samples after which the size of the record is looked at again. */
+const runMax = 4096
+/** Limits how often a shard rewinds while two nodes of a hive disagree about the time. */
+const forcedCheckEveryMs = 30_000
+
+export class LogAppender implements Appender {
+  readonly #options: AppenderOptions
+  readonly #outboxes: readonly ShardOutbox[]
+  readonly #shardBits: number
+  readonly #labels = new ByteWriter(1024)
+  /** Creation time of the newest series. */
+  #createdUs = 0
+  #outstandingBytes = 0
+  /** A record that is being built is sealed when it is larger. */
+  readonly #sealBytes: number
+  #isLingering = false
+  #isFlushing = false
+  #sweeping = false
+  /** Part of every record: how far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
+  outOfOrderWindowMs = 0
+  /** For metrics. */
+  recordsAppended = 0
+  exemplarsAppended = 0
+  bytesAppended = 0
+  appendsRefused = 0
+  appends = 0
+  activeAppends = 0
+  readonly #settled = (): void => void this.activeAppends--
+
+  constructor(options: AppenderOptions) {
+    assert((options.shards & (options.shards - 1)) === 0, `${options.shards} shards are not a power of two`)
+    this.#options = options
+    this.#sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
+    this.#shardBits = 31 - Math.clz32(options.shards)
+    this.#outboxes = Array.from({ length: options.shards }, (_, shard) =>
+      newOutbox(shard, options.isSettled !== undefined, options.recordBytesMax),
+    )
+  }
+
+  open(labels: Labels): SeriesHandle {
+    this.#labels.length = 0
+    encodeLabels(labels, this.#labels)
+    return this.#open(this.#labels)
+  }
+
+  openBytes(labels: Uint8Array): SeriesHandle {
+    this.#labels.length = 0
+    this.#labels.raw(labels)
+    return this.#open(this.#labels)
+  }
+
+  #open(labels: ByteWriter): SeriesHandle {
+    const outbox = this.#outboxes[placementHash(labels) & (this.#options.shards - 1)]!
+    const ref = takeRef(outbox, this.#options.clock)
+    // every series gets a later time than the one before, even while the clock stands still or is set back
+    this.#createdUs = Math.max(this.#createdUs + 1, this.#options.clock.nowMs() * 1000)
+    outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
+    if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
+    return ((ref << this.#shardBits) | outbox.shard) >>> 0
+  }
+
+  release(handle: SeriesHandle): void {
+    const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
+    const ref = handle >>> this.#shardBits
+    outbox.builder.release(ref)
+    outbox.released.push(ref)
+  }
+
+  append(batch: SampleBatch): Promise<AppendResult> {
+    return this.#append(batch, false)
+  }
+
+  /** This appender for scrapes: their batches wait a little for each other, so that they share a sync of the log. */
+  lingering(): Appender {
+    return {
+      open: (labels) => this.open(labels),
+      openBytes: (labels) => this.openBytes(labels),
+      release: (handle) => this.release(handle),
+      append: (batch) => this.#append(batch, true),
+    }
+  }
+
+  /** Deletes samples of matching series on every shard; resolves when all shards have done so. */
+  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<AppendResult> {
+    return new Promise((resolve, reject) => {
+      const pending = this.#pending(resolve, reject)
+      for (const outbox of this.#outboxes) {
+        this.#part(outbox, pending)
+        outbox.builder.addDeletion({ matchers, startMs, endMs })
+      }
+      pending.sealed = true
+      this.#schedule(false)
+    })
+  }
+
+  /** Has ended series cut into blocks, on the shards for which `isMeant` is true; resolves when these have begun. */
+  cutStaleSeries(isMeant: (shard: number) => boolean = () => true): Promise<AppendResult> {
+    return new Promise((resolve, reject) => {
+      const pending = this.#pending(resolve, reject)
+      for (const outbox of this.#outboxes) {
+        if (!isMeant(outbox.shard)) continue
+        this.#part(outbox, pending)
+        outbox.builder.cutStaleSeries()
+      }
+      pending.sealed = true
+      this.#schedule(false)
+    })
+  }
+
+  #pending(resolve: (result: AppendResult) => void, reject: (thrown: unknown) => void, lingers = false): PendingAppend {
+    this.appends++
+    this.activeAppends++
+    return new PendingAppend(resolve, reject, lingers, this.#settled)
+  }
+
+  /** Records that are durable and not applied yet. */
+  get recordsWaiting(): number {
+    return this.#outboxes.reduce((sum, { waiting }) => sum + waiting.size, 0)
+  }
+
+  #append(batch: SampleBatch, linger: boolean): Promise<AppendResult> {
+    const { outstandingBytesMax, refusal } = this.#options
+    const isFull = this.#outstandingBytes > outstandingBytesMax
+    const why = isFull ? `${this.#outstandingBytes} bytes are waiting for the log` : linger ? null : (refusal?.() ?? null)
+    if (why !== null) {
+      this.appendsRefused++
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))
+    }
+    return new Promise((resolve, reject) => {
+      const pending = this.#pending(resolve, reject, linger)
+      pending.lateMs = batch.lateMs ?? 0
+      this.#split(batch, pending)
+      pending.sealed = true
+      pending.settle()
+      this.#schedule(linger)
+    })
+  }
+
+  #split(batch: SampleBatch, pending: PendingAppend): void {
+    const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
+    if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0) this.#splitPlain(batch, pending)
+    else this.#splitRuns(batch, startTimes, pending)
+    if (batch.times === null && batch.length > 0) pending.oldestMs = Math.min(pending.oldestMs, batch.timeMs)
+    pending.appended += batch.length
+    this.exemplarsAppended += batch.exemplars?.length ?? 0
+    for (const { handle, ...exemplar } of batch.exemplars ?? []) {
+      const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
+      this.#part(outbox, pending)
+      outbox.builder.addExemplar({ ref: handle >>> this.#shardBits, ...exemplar })
+      if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
+    }
+  }
+
+  /** Floats and histograms in any order, with their own times and start times. */
+  #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
+    const outboxes = this.#outboxes
+    const mask = this.#options.shards - 1
+    const bits = this.#shardBits
+    const { handles, times, timeMs, length, histograms = [] } = batch
+    const addHistogram = (place: number): void => this.#addHistogram(histograms[place]!, pending)
+    // a long append becomes several records: the older samples of a series have to be in the earlier ones
+    const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (place) => histograms[place]!.handle)
+    for (let i = 0; i < length;) {
+      const handle = handles[i]!
+      // remote write sends many samples of one series after each other
+      let end = i + 1
+      if (order === null && startTimes === null) while (end < length && end - i < runMax && handles[end] === handle) end++
+      else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
+      const outbox = outboxes[handle & mask]!
+      if (outbox.owner !== pending) this.#part(outbox, pending)
+      if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
+      const { builder } = outbox
+      const before = builder.length
+      builder.addRun(handle >>> bits, batch, i, end)
+      if (startTimes !== null) builder.startedAt(startTimes[i]!)
+      if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sealBytes) this.#seal(outbox)
+      i = end
+    }
+    order?.rest(addHistogram)
+  }
+
+  /** The usual scrape: floats with one time, each of another series. A loop of its own takes a seventh less time. */
+  #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
+    const outboxes = this.#outboxes
+    const mask = this.#options.shards - 1
+    const bits = this.#shardBits
+    for (let i = 0; i < length; i++) {
+      const handle = handles[i]!
+      const outbox = outboxes[handle & mask]!
+      if (outbox.owner !== pending) this.#part(outbox, pending)
+      const { builder } = outbox
+      builder.add(handle >>> bits, timeMs, values[i]!)
+      if ((builder.length & 0x3fff) === 0 && builder.byteLength > this.#sealBytes) this.#seal(outbox)
+    }
+  }
+
+  #addHistogram({ handle, timeMs, histogram, startTimeMs }: HistogramSample, pending: PendingAppend): void {
+    const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
+    this.#part(outbox, pending)
+    const started = this.#options.storesStartTimes === true ? (startTimeMs ?? 0) : 0
+    outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: started, histogram })
+    outbox.histograms++
+    pending.appended++
+    pending.oldestMs = Math.min(pending.oldestMs, timeMs)
+    if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
+  }
+
+  /** Opens a part for this append in the record being built, unless the last part is this append's already. */
+  #part(outbox: ShardOutbox, owner: PendingAppend): void {
+    if (outbox.owner === owner) return
+    outbox.owner = owner
+    const last = outbox.parts.at(-1)
+    if (last !== undefined) {
+      last.to = outbox.builder.length
+      last.histogramTo = outbox.histograms
+    }
+    outbox.parts.push({ owner, from: outbox.builder.length, to: -1, histogramFrom: outbox.histograms, histogramTo: -1 })
+    if (!owner.lingers) outbox.isDue = true
+    outbox.lateMs = Math.max(outbox.lateMs, owner.lateMs)
+    owner.parts++
+  }
+
+  #seal(outbox: ShardOutbox): void {
+    // A record that `open` has filled is only a little over the limit
+    if (outbox.builder.announcementBytes > this.#sealBytes * 1.25) this.#sealAnnouncements(outbox)
+    const last = outbox.parts.at(-1)
+    if (last !== undefined) {
+      last.to = outbox.builder.length
+      last.histogramTo = outbox.histograms
+    }
+    const floats = outbox.builder.length
+    const released = outbox.released.splice(0, outbox.builder.releaseCount)
+    if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
+    const nowMs = this.#options.clock.nowMs()
+    const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs))
+    // after a start, or after the clock was set back, the shard may have samples of the future
+    if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
+    outbox.checkClockBeforeMs = nowMs
+    outbox.queue.push({ bytes, sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
+    this.#outstandingBytes += bytes.length
+    outbox.parts = []
+    outbox.owner = null
+    outbox.isDue = false
+    outbox.lateMs = 0
+    outbox.histograms = 0
+  }
+
+  /** Moves the announcements to records of their own. Those carried over from several failed records may be too large for one record. */
+  #sealAnnouncements(outbox: ShardOutbox): void {
+    const part = new WriteBatchBuilder()
+    const sealPart = (): void => {
+      const sequence = ++outbox.sequence
+      outbox.open?.note({ sequence, announced: part.announced(), released: [] })
+      const bytes = part.encode(this.#options.clock.nowMs())
+      outbox.queue.push({ bytes, sequence, parts: [], floats: 0, released: [] })
+      this.#outstandingBytes += bytes.length
+    }
+    readAnnouncements(outbox.builder.takeAnnouncements(), (ref, labels, from, to, createdUs) => {
+      part.announce(ref, labels.subarray(from, to), createdUs)
+      if (part.byteLength > this.#sealBytes) sealPart()
+    })
+    if (!part.empty) sealPart()
+  }
+
+  #remember({ shard, sequence, builder, queue, sending }: ShardOutbox, open: OpenSeries, released: readonly number[]): void {
+    if (open.isUntidy && !sending && queue.length === 0 && this.#options.isSettled!(shard)) open.tidy()
+    open.note({ sequence: sequence + 1, announced: builder.announced(), released })
+  }
+
+  get publisher(): number {
+    return this.#options.publisher
+  }
+
+  /** Records that announce the series of a shard that were open before the record `sequence`. */
+  announcementsBefore(shard: number, sequence: number): Uint8Array[] {
+    return this.#outboxes[shard]!.open!.recordsBefore(sequence, this.#sealBytes, this.#options.clock.nowMs())
+  }
+
+  /**
+   * A log that begins at `first` has replaced the lost log of a shard. Records of the lost one are not reported as applied, so their callers wait no longer:
+   * the records are kept, and sent again.
+   */
+  replaced(shard: number, first: number): void {
+    const { waiting } = this.#outboxes[shard]!
+    for (const [offset, waiter] of waiting) {
+      if (offset >= first) break
+      waiting.delete(offset)
+      this.#outstandingBytes -= waiter.size
+      this.#letGo(waiter)
+    }
+  }
+
+  #schedule(linger: boolean): void {
+    if (linger && !this.#isLingering) {
+      this.#isLingering = true
+      this.#options.clock.after(untilMark(this.#options.clock, this.#options.lingerMs), () => {
+        this.#isLingering = false
+        this.#flushAll()
+      })
+    }
+    if (linger || this.#isFlushing) return
+    this.#isFlushing = true
+    queueMicrotask(() => {
+      this.#isFlushing = false
+      this.#flush()
+    })
+  }
+
+  #flushAll(): void {
+    for (const outbox of this.#outboxes) outbox.isDue = !outbox.builder.empty
+    this.#flush()
+  }
+
+  #flush(): void {
+    for (const outbox of this.#outboxes) if (!outbox.sending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
+  }
+
+  /** Sends due records one after the other. Samples that arrive in the meantime and may wait are left for the next time, so that there are few, large records. */
+  async #send(outbox: ShardOutbox): Promise<void> {
+    outbox.sending = true
+    for (;;) {
+      if (outbox.queue.length === 0) {
+        const { isDue, builder } = outbox
+        // refs that a record with samples could not release are released immediately, by a record after it
+        if (builder.empty || !(isDue || builder.releasesNow)) break
+        this.#seal(outbox)
+      }
+      const record = outbox.queue.shift()!
+      const size = record.bytes.length
+      const { publisher, log } = this.#options
+      let result: Awaited<ReturnType<RecordLog['append']>>
+      try {
+        result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
+        for (let tries = 0; result.kind === 'ambiguous' && tries < 5; tries++) {
+          await this.#options.clock.sleep(100 << tries)
+          result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
+        }
+      } catch (thrown) {
+        result = { kind: 'unavailable', why: String(thrown) }
+      }
+      if (result.kind === 'ok') {
+        this.recordsAppended++
+        this.bytesAppended += size
+        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs())
+        this.#durable(outbox, result.offset, record, size)
+      } else if (result.kind === 'kept') {
+        this.#outstandingBytes -= size
+        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs())
+        leave(record.parts)
+        if (outbox.queue.length === 0) await this.#options.clock.sleep(keptPauseMs)
+      } else {
+        this.#outstandingBytes -= size
+        this.#failed(outbox, record, result)
+        // announcements that were carried over wait for the next append: sent immediately, they would fail again and again
+        if (outbox.parts.length === 0) break
+      }
+    }
+    outbox.sending = false
+  }
+
+  #durable(outbox: ShardOutbox, offset: number, record: Sealed, size: number): void {
+    outbox.durable = offset
+    // no append waits for earlier records that were kept, so reports that they were applied are dropped
+    for (const earlier of outbox.early.keys()) if (earlier < offset) outbox.early.delete(earlier)
+    const waiter: RecordWaiter = { parts: record.parts, floats: record.floats, size, sinceMs: this.#options.clock.monotonicMs() }
+    const early = outbox.early.get(offset)
+    if (early !== undefined) {
+      outbox.early.delete(offset)
+      if (offset <= outbox.partialUntil) this.#doubt(waiter)
+      this.#finish(waiter, early)
+      return
+    }
+    outbox.waiting.set(offset, waiter)
+    if (outbox.isSilent) this.#letGo(waiter)
+    if (!this.#sweeping) this.#sweepLater()
+  }
+
+  /** Resolves a record's appends although the record is not applied yet. */
+  #letGo(waiter: RecordWaiter): void {
+    const { parts } = waiter
+    this.#doubt(waiter)
+    waiter.parts = []
+    leave(parts)
+  }
+
+  /** Fails the appends of a record without a whole copy's report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
+  #doubt({ parts, sinceMs }: RecordWaiter): void {
+    const { clock, safeAgeMs = Infinity } = this.#options
+    const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
+    for (const { owner } of parts) {
+      if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
+      owner.failure ??= new PromhiveError(
+        'UNAVAILABLE',
+        'cannot append: samples may be too old, and no node with a whole copy has said whether they are stored',
+      )
+    }
+  }
+
+  /**
+   * Must be called for every record that a shard has applied; `refusals` are for readRefusals, null if there are none.
+   * @param isPartial the copy lacks older records. It may not know the newest sample of the shard, and then takes samples that are too old for whole copies.
+   */
+  applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial = false): void {
+    const outbox = this.#outboxes[shard]!
+    outbox.isSilent = false
+    if (isPartial) outbox.partialUntil = Math.max(outbox.partialUntil, offset)
+    if (refusals !== null && offset > outbox.announcedAt) this.#announceAgain(outbox, refusals)
+    if (refusals !== null) this.#suspectClock(outbox, refusals)
+    // records are applied in order, so the earlier ones are applied too, and only the reports got lost
+    for (const [earlier, one] of outbox.waiting) {
+      if (earlier >= offset) break
+      outbox.waiting.delete(earlier)
+      this.#doubt(one)
+      this.#finish(one, null)
+    }
+    const waiter = outbox.waiting.get(offset)
+    if (waiter === undefined) {
+      if (offset > outbox.durable && outbox.sending) outbox.early.set(offset, refusals)
+      return
+    }
+    outbox.waiting.delete(offset)
+    if (isPartial) this.#doubt(waiter)
+    this.#finish(waiter, refusals)
+  }
+
+  /** If a copy that began in the middle of the log does not know some series, announces all open ones before the next record. */
+  #announceAgain(outbox: ShardOutbox, refusals: Uint32Array): void {
+    let isUnknown = false
+    readRefusals(refusals, (_, reason) => (isUnknown ||= reason === unannounced))
+    if (!isUnknown) return
+    outbox.announcedAt = outbox.durable
+    this.#options.announceAgain?.(outbox.shard)
+  }
+
+  /** Samples may be rejected as too old because another node's clock is ahead. The next record then asks for a clock check. */
+  #suspectClock(outbox: ShardOutbox, refusals: Uint32Array): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - outbox.forcedCheckMs < forcedCheckEveryMs) return
+    let isTooOld = false
+    readRefusals(refusals, (_, reason) => (isTooOld ||= reason === counted.outOfBounds || reason === counted.tooOld))
+    if (!isTooOld) return
+    outbox.forcedCheckMs = nowMs
+    outbox.checkClockBeforeMs = Infinity
+  }
+
+  #finish(waiter: RecordWaiter, refusals: Uint32Array | null): void {
+    this.#outstandingBytes -= waiter.size
+    if (refusals !== null) {
+      readRefusals(refusals, (index, reason, why) => {
+        const histogram = index - waiter.floats
+        const part = waiter.parts.find((p) =>
+          histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
+        )
+        if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
+        else if (part !== undefined)
+          part.owner.failure ??= new PromhiveError(
+            'UNAVAILABLE',
+            'cannot append: a copy does not know all series yet, which the next append announces',
+          )
+      })
+    }
+    for (const { owner } of waiter.parts) {
+      owner.parts--
+      owner.settle()
+    }
+  }
+
+  #failed(outbox: ShardOutbox, record: Sealed, result: Exclude<AppendOutcome, { kind: 'ok' }>): void {
+    const why = result.kind === 'tooBig' ? `a record of ${record.bytes.length} bytes is over ${result.bytesMax}` : result.why
+    const failure = new PromhiveError(
+      result.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
+      `cannot append to shard ${outbox.shard}: ${why}`,
+    )
+    // queued records may use refs that this one announced, so they fail with it, and the series are announced again
+    const failing = [record, ...outbox.queue.splice(0)]
+    for (const later of failing.slice(1)) this.#outstandingBytes -= later.bytes.length
+    for (const one of failing.reverse()) {
+      outbox.builder.carryOver(decodeWriteBatch(one.bytes))
+      outbox.released = one.released.concat(outbox.released)
+      for (const { owner } of one.parts) {
+        owner.failure = failure
+        owner.parts--
+        owner.settle()
+      }
+    }
+  }
+
+  #sweepLater(): void {
+    this.#sweeping = true
+    this.#options.clock.after(this.#options.appliedWaitMs / 4, () => {
+      this.#sweeping = false
+      const now = this.#options.clock.monotonicMs()
+      const before = now - this.#options.appliedWaitMs
+      const { forgetMs = Infinity } = this.#options
+      let left = false
+      for (const outbox of this.#outboxes) {
+        for (const [offset, waiter] of outbox.waiting) {
+          if (waiter.sinceMs > before) {
+            left = true
+            break
+          }
+          if (forgetMs < Infinity) left = true
+          if (now - waiter.sinceMs > forgetMs) {
+            outbox.waiting.delete(offset)
+            this.#outstandingBytes -= waiter.size
+          }
+          outbox.isSilent = true
+          this.#letGo(waiter)
+        }
+      }
+      if (left) this.#sweepLater()
+    })
+  }
+
+  /** Resolves when everything appended so far is in the log. */
+  async drain(): Promise<void> {
+    this.#flushAll()
+    while (this.#outboxes.some((outbox) => outbox.sending)) await this.#options.clock.sleep(5)
+  }
+}

@@ -1,0 +1,63 @@
+// The series that a publisher has announced to one shard, kept so that they can be announced again: a log that replaced a lost one may lack some. Announcements
+// stay packed as they were sent, some 40 bytes a series.
+import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
+import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+
+type Entry = Readonly<{ sequence: number; announced: Uint8Array; released: readonly number[] }>
+type Series = Readonly<{ labels: Uint8Array; createdUs: number }>
+
+const tidyBytesMin = 64 << 10
+
+export class OpenSeries {
+  #entries: Entry[] = []
+  #bytes = 0
+  /** Size after the last `tidy`. */
+  #tidyBytes = 0
+
+  /** What a record announces and releases. */
+  note(entry: Entry): void {
+    if (entry.announced.length === 0 && entry.released.length === 0) return
+    this.#entries.push(entry)
+    this.#bytes += entry.announced.length + entry.released.length * 4
+  }
+
+  /** Whether many entries may be of series that are not open any more. */
+  get isUntidy(): boolean {
+    return this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
+  }
+
+  /** Forgets released series. Only for a publisher whose records have all been applied: none of them will be sent again and need these series. */
+  tidy(): void {
+    const sequence = this.#entries.at(-1)?.sequence ?? 0
+    const builder = new WriteBatchBuilder()
+    for (const [ref, { labels, createdUs }] of this.#openBefore(Infinity)) builder.announce(ref, labels, createdUs)
+    const announced = builder.announced()
+    this.#entries = [{ sequence, announced, released: [] }]
+    this.#bytes = this.#tidyBytes = announced.length
+  }
+
+  /** Records that announce all series that were open before the record `sequence`, each of limited size. */
+  recordsBefore(sequence: number, bytesMax: number, nowMs: number): Uint8Array[] {
+    const records: Uint8Array[] = []
+    const builder = new WriteBatchBuilder()
+    for (const [ref, { labels, createdUs }] of this.#openBefore(sequence)) {
+      builder.announce(ref, labels, createdUs)
+      if (builder.byteLength > bytesMax) records.push(builder.encode(nowMs))
+    }
+    if (!builder.empty) records.push(builder.encode(nowMs))
+    return records
+  }
+
+  #openBefore(sequence: number): Map<number, Series> {
+    const open = new Map<number, Series>()
+    for (const entry of this.#entries) {
+      if (entry.sequence >= sequence) break
+      const { announced: bytes, released } = entry
+      readAnnouncements({ bytes, frontCoded: true, dated: true }, (ref, labels, from, to, createdUs) =>
+        open.set(ref, { labels: labels.slice(from, to), createdUs }),
+      )
+      for (const ref of released) open.delete(ref)
+    }
+    return open
+  }
+}

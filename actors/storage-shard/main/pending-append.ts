@@ -1,0 +1,50 @@
+// The outcome of one call of `append`, whose samples may be in records of several shards, together with those of other calls.
+import type { AppendResult } from '../../../src/model/appender.ts'
+import { outcome } from '../../../src/tsdb/head/head.ts'
+import { refusalText } from './refusal-text.ts'
+import type { Refusal } from '../shared/refusals.ts'
+
+/** One call of `append`, until all its records are applied. */
+export class PendingAppend {
+  parts = 0
+  sealed = false
+  appended = 0
+  outOfOrder = 0
+  duplicate = 0
+  outOfBounds = 0
+  tooOld = 0
+  histogramsRefused = 0
+  exemplarsOutOfOrder = 0
+  pending = false
+  lateMs = 0
+  /** Time of the oldest sample. */
+  oldestMs = Infinity
+  firstError = ''
+  failure: unknown = null
+  readonly resolve: (result: AppendResult) => void
+  readonly reject: (thrown: unknown) => void
+  /** Its samples may wait for those of others. */
+  readonly lingers: boolean
+  readonly #settled: () => void
+  constructor(resolve: (result: AppendResult) => void, reject: (thrown: unknown) => void, lingers: boolean, settled: () => void) {
+    this.resolve = resolve
+    this.reject = reject
+    this.lingers = lingers
+    this.#settled = settled
+  }
+  refuse(reason: number, isHistogram: boolean, why: () => Refusal): void {
+    this.appended--
+    if (isHistogram) this.histogramsRefused++
+    if (reason === outcome.outOfOrder) this.outOfOrder++
+    else if (reason === outcome.duplicate) this.duplicate++
+    else if (reason === outcome.outOfBounds) this.outOfBounds++
+    else this.tooOld++
+    if (this.firstError === '') this.firstError = refusalText(why())
+  }
+  settle(): void {
+    if (!this.sealed || this.parts > 0) return
+    this.#settled()
+    if (this.failure !== null) this.reject(this.failure)
+    else this.resolve(this)
+  }
+}

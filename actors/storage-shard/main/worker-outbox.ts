@@ -1,0 +1,111 @@
+// Sends records to a storage worker. One message contains many records, because a message costs more than applying a record.
+import type { Clock } from '../../../src/ports/clock.ts'
+import type { WorkerRecord } from '../shared/worker-protocol.ts'
+
+/** The size of a message with replayed records. */
+const replayBytes = 256 << 10
+/** The limits in time and bytes for records that may wait to be applied because no caller needs them. Applied together, many samples need only one look-up of their series. */
+const waitMs = 10_000
+const waitBytesMax = 4 << 20
+
+export class WorkerOutbox {
+  readonly #clock: Clock
+  readonly #send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void
+  #records: WorkerRecord[] = []
+  #bytes = 0
+  #isFlushing = false
+  /** For each shard, the records that may wait to be applied. */
+  readonly #waiting = new Map<number, WorkerRecord[]>()
+  #waitingBytes = 0
+  #willHurry = false
+
+  constructor(clock: Clock, send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void) {
+    this.#clock = clock
+    this.#send = send
+  }
+
+  /** @param isMoreComing whether the next records follow immediately, as in a replay, so that they can share the message. */
+  add(record: WorkerRecord, isMoreComing: boolean): void {
+    this.#queueWaiting(record.shard)
+    this.#queue(record)
+    if ((isMoreComing && this.#bytes < replayBytes) || this.#isFlushing) return
+    this.#isFlushing = true
+    queueMicrotask(() => this.flush())
+  }
+
+  /** Adds a record whose application no caller waits for. */
+  addLater(record: WorkerRecord): void {
+    if (!this.#willHurry) {
+      this.#willHurry = true
+      this.#clock.after(waitMs, () => {
+        this.#willHurry = false
+        this.hurryAll()
+      })
+    }
+    const records = this.#waiting.get(record.shard)
+    if (records === undefined) this.#waiting.set(record.shard, [record])
+    else records.push(record)
+    this.#waitingBytes += record.bytes.length
+    if (this.#waitingBytes > waitBytesMax) this.hurryAll()
+  }
+
+  /** Offset of a shard's newest waiting record; undefined if there is none. */
+  newestWaiting(shard: number): number | undefined {
+    return this.#waiting.get(shard)?.at(-1)?.offset
+  }
+
+  /** Sends the waiting records of a shard. */
+  hurry(shard: number): void {
+    if (!this.#waiting.has(shard)) return
+    this.#queueWaiting(shard)
+    this.flush()
+  }
+
+  hurryAll(): void {
+    for (const shard of this.#waiting.keys()) this.#queueWaiting(shard)
+    this.flush()
+  }
+
+  flush(): void {
+    this.#isFlushing = false
+    const records = this.#records
+    if (records.length === 0) return
+    this.#records = []
+    this.#bytes = 0
+    // a record with its own buffer is transferred, one in a larger buffer is copied
+    const transfer = records.flatMap(({ bytes }) => (bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : []))
+    this.#send(records, transfer)
+  }
+
+  /** Drops the waiting records of a shard. */
+  forget(shard: number): void {
+    this.#takeWaiting(shard)
+  }
+
+  clear(): void {
+    this.#records = []
+    this.#bytes = 0
+    this.#waiting.clear()
+    this.#waitingBytes = 0
+  }
+
+  #queue(record: WorkerRecord): void {
+    this.#records.push(record)
+    this.#bytes += record.bytes.length
+  }
+
+  /** Moves the waiting records of a shard to the next message, before any newer one. */
+  #queueWaiting(shard: number): void {
+    for (const record of this.#takeWaiting(shard)) this.#queue(record)
+  }
+
+  #takeWaiting(shard: number): readonly WorkerRecord[] {
+    const records = this.#waiting.get(shard)
+    if (records === undefined) return noRecords
+    this.#waiting.delete(shard)
+    for (const { bytes } of records) this.#waitingBytes -= bytes.length
+    return records
+  }
+}
+
+const noRecords: readonly WorkerRecord[] = []

@@ -1,0 +1,505 @@
+// The main thread's side of the storage workers: starts them, feeds each shard's log to the worker that owns it, sends them requests, and restarts a worker
+// that has died, from its snapshots and the log.
+import type { Cancellation } from '../../../src/base/cancel.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import { noteWork } from '../../../src/base/work.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import type { Compute, RunningWorker, WorkerEntry } from '../../../src/ports/compute.ts'
+import type { Rng } from '../../../src/base/rng.ts'
+import type { Log, LogRecord } from '../../../cluster/ports.ts'
+import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
+import { backOffMs, restartDefault } from '../../runtime/back-off.ts'
+import { PendingRequests } from './pending-requests.ts'
+import { closeWorker, type Operation, type SeriesHolders } from '../shared/operations.ts'
+import type { CopyPlace, OtherCopies } from './other-copies.ts'
+import { publisherEpochs } from '../shared/publishers.ts'
+import { WorkerOutbox } from './worker-outbox.ts'
+import type { FromWorker, WorkerSetup, ToWorker } from '../shared/worker-protocol.ts'
+
+/** Progress of a start: number of records to replay, and of those that are applied. */
+export type ReplayProgress = { total: number; done: number }
+
+/** What a worker needs of a log. */
+export type ReadableLog = Omit<Log, 'append'>
+
+export type WorkersOptions = Readonly<{
+  /** Updated during the replay. */
+  replay: ReplayProgress
+  compute: Compute
+  entry: WorkerEntry
+  clock: Clock
+  /** Directory of the log, for messages about it. */
+  logDirectory: string
+  random: Pick<Rng, 'next'>
+  logger: Logger
+  setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps'>
+  workers: number
+  /** Shards to begin with; default: all. */
+  held?: readonly number[]
+  /** Called for every part of the log that was, or should have been, removed. */
+  onTrimmed: (durationMs: number, failed: boolean) => void
+  /** Called for every applied record. */
+  onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number) => void
+  /** Set in a hive, where other nodes have copies too: a log without a shard's next record is then not damaged. */
+  others?: OtherCopies
+}>
+
+/** The records up to `end` must be applied until a shard has caught up with its log. `done` is called after that. */
+type Replay = { end: number; readonly done: () => void }
+
+/** A shard that a worker has. */
+type HeldShard = {
+  /**
+   * `opening`: the worker loads the shard, or is being restarted. `joining`: this node determines where the log of the shard continues. Each time a shard enters a
+   * state, the state is a new object, so that work that belongs to a state can detect its end.
+   */
+  state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
+  /** Offset of the last applied record. */
+  applied: number
+  /** First offset of the log that the shard follows; null until the shard is open. */
+  log: number | null
+  replay: Replay | null
+  /** Called when the worker has loaded the shard. */
+  onOpened: () => void
+  /** Stops following the log. */
+  unfollow: () => void
+}
+
+function newShard(): HeldShard {
+  return { state: { kind: 'opening' }, applied: 0, log: null, replay: null, onOpened: () => {}, unfollow: () => {} }
+}
+
+/** Called when the shard must be opened again, or is removed: ends all waits for it. */
+function close(held: HeldShard): void {
+  held.state = { kind: 'opening' }
+  held.log = null
+  held.unfollow()
+  held.unfollow = () => {}
+  held.onOpened()
+  endReplay(held)
+}
+
+function endReplay(held: HeldShard): void {
+  held.replay?.done()
+  held.replay = null
+}
+
+interface Running {
+  readonly index: number
+  readonly shards: Map<number, HeldShard>
+  /** For each shard that is being removed: called when the worker has removed it. */
+  readonly leaving: Map<number, () => void>
+  readonly outbox: WorkerOutbox
+  worker: RunningWorker | null
+  startedMs: number
+  /** How often the worker has ended in a row. */
+  failures: number
+}
+
+export class StorageWorkers {
+  readonly #options: WorkersOptions
+  readonly #running: Running[]
+  readonly #requests = new PendingRequests()
+  readonly #stamps: SharedArrayBuffer
+  readonly #labelStamps: Int32Array
+  #stopping = false
+  #log: Promise<ReadableLog> | null = null
+  /** Newest epoch any shard has seen, in snapshots or in the log. */
+  publisher = 0
+  readonly replay: ReplayProgress
+  /** Number of restarts of workers that had ended. */
+  restarts = 0
+  /** Records that shards have skipped, because the log was damaged. */
+  recordsLost = 0
+  /** Those of the lost records that are in the log but cannot be read. */
+  recordsCorrupt = 0
+
+  constructor(options: WorkersOptions) {
+    this.#options = options
+    this.replay = options.replay
+    const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
+    this.#stamps = new SharedArrayBuffer(workers * 4)
+    this.#labelStamps = new Int32Array(this.#stamps)
+    this.#running = Array.from({ length: workers }, (_, index) => {
+      const running: Running = {
+        index,
+        shards: new Map(held.filter((shard) => shard % workers === index).map((shard) => [shard, newShard()])),
+        leaving: new Map(),
+        outbox: new WorkerOutbox(options.clock, (records, transfer) => this.#send(running, { kind: 'records', records }, transfer)),
+        worker: null,
+        startedMs: 0,
+        failures: 0,
+      }
+      return running
+    })
+  }
+
+  get count(): number {
+    return this.#running.length
+  }
+
+  /** A worker's answers about labels hold for as long as this number stays the same. */
+  labelStamp(worker: number): number {
+    return Atomics.load(this.#labelStamps, worker)
+  }
+
+  /** Resolves when every shard has replayed its log, which may be opened while the workers load their snapshots. */
+  async start(log: Promise<ReadableLog>): Promise<void> {
+    this.#log = log
+    await Promise.all(this.#running.map((running) => this.#start(running)))
+  }
+
+  async #start(running: Running): Promise<void> {
+    const { compute, entry, setup } = this.#options
+    const shards = [...running.shards.keys()]
+    const opened = Array.from(running.shards.values(), (held) => new Promise<void>((resolve) => (held.onOpened = resolve)))
+    const worker = await compute.start(
+      entry,
+      { ...setup, worker: running.index, shards, cancelFlags: this.#requests.flags, labelStamps: this.#stamps } satisfies WorkerSetup,
+      (why) => this.#exited(running, why),
+    )
+    if (this.#stopping) return worker.end()
+    running.worker = worker
+    running.startedMs = this.#options.clock.monotonicMs()
+    worker.onMessage((message) => {
+      noteWork('storage answer', (message as FromWorker).kind)
+      this.#heard(running, message as FromWorker)
+    })
+    await Promise.all(shards.map((shard, i) => this.#catchUp(running, shard, opened[i]!)))
+  }
+
+  /** Resolves when a shard has applied all records that its log contained when it was opened. */
+  async #catchUp(running: Running, shard: number, opened: Promise<void>): Promise<void> {
+    const { worker } = running
+    const held = running.shards.get(shard)
+    const isHere = (): boolean => running.worker === worker && running.shards.get(shard) === held
+    await opened
+    const log = await this.#log!
+    if (held === undefined || !isHere()) return
+    if (this.#options.others?.isInUse(shard, held.log!) === false) {
+      this.#send(running, { kind: 'caughtUp', shard })
+      return void this.#join(running, log, shard, held.applied)
+    }
+    const end = log.end(shard)
+    let { applied } = held
+    this.#options.others?.saved(shard, applied)
+    if (end === 0 && this.#options.others !== undefined) {
+      // the servers may be away for long, so the copy continues with the records on this disk; a later start still needs them from the log
+      await log.trim(shard, applied + 1)
+      applied = await this.#recall(running, held, shard, applied, () => !isHere())
+      if (!isHere()) return
+    }
+    this.replay.total += Math.max(0, end - applied)
+    const replayed = Promise.withResolvers<void>()
+    if (applied < end) held.replay = { end, done: replayed.resolve }
+    this.#follow(running, log, shard, applied + 1)
+    if (applied < end) await replayed.promise
+    if (isHere()) this.#send(running, { kind: 'caughtUp', shard })
+  }
+
+  #workerOf(shard: number): Running {
+    return this.#running[shard % this.#running.length]!
+  }
+
+  holds(shard: number): boolean {
+    return this.#workerOf(shard).shards.has(shard)
+  }
+
+  /** Offset of the last record that a shard has applied; 0 if it is not on this node. */
+  appliedTo(shard: number): number {
+    return this.#workerOf(shard).shards.get(shard)?.applied ?? 0
+  }
+
+  /** Offset of the last record that a shard has received, and may not have applied yet. */
+  receivedTo(shard: number): number {
+    return this.#workerOf(shard).outbox.newestWaiting(shard) ?? this.appliedTo(shard)
+  }
+
+  /** Log and last record of a shard's copy; null if this node has none, or is opening it. */
+  placeOf(shard: number): CopyPlace | null {
+    const held = this.#workerOf(shard).shards.get(shard)
+    if (held === undefined || held.log === null || (held.state.kind === 'joining' && held.replay !== null)) return null
+    return { log: held.log, offset: this.receivedTo(shard) }
+  }
+
+  /** Returns false while this node determines where the log of a copy continues: other copies may have more records. */
+  isFollowing(shard: number): boolean {
+    return this.#workerOf(shard).shards.get(shard)?.state.kind !== 'joining'
+  }
+
+  /** Opens one more shard, from its directory or, where `inLog` is given, empty before the first record of that log. Resolves when it has caught up with the log. */
+  async hold(shard: number, inLog = 1): Promise<void> {
+    const running = this.#workerOf(shard)
+    if (running.shards.has(shard)) return
+    const held = newShard()
+    running.shards.set(shard, held)
+    // a worker that is being restarted opens the shard at its start
+    if (running.worker === null) return
+    const opened = new Promise<void>((resolve) => (held.onOpened = resolve))
+    this.#send(running, { kind: 'adopt', shard })
+    if (inLog !== 1) {
+      await opened
+      if (running.shards.get(shard) !== held) return
+      held.log = inLog
+      held.applied = inLog - 1
+      // the copy lacks the records of earlier logs, which the snapshot at the beginning of this log must say
+      this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
+      this.#send(running, { kind: 'replaced', shard, first: inLog })
+    }
+    await this.#catchUp(running, shard, opened)
+  }
+
+  /** Gives up a shard with all its files, or with all but those of its blocks, because other nodes have it. */
+  async drop(shard: number, keepsBlocks = false): Promise<void> {
+    const running = this.#workerOf(shard)
+    const held = running.shards.get(shard)
+    if (held === undefined) return
+    running.shards.delete(shard)
+    running.outbox.forget(shard)
+    running.outbox.flush()
+    close(held)
+    if (running.worker === null) return
+    const gone = new Promise<void>((resolve) => running.leaving.set(shard, resolve))
+    this.#send(running, { kind: 'abandon', shard, keepsBlocks })
+    await gone
+  }
+
+  #applied(held: HeldShard | undefined, offset: number): void {
+    if (held === undefined) return
+    held.applied = offset
+    if (offset >= (held.replay?.end ?? Infinity)) endReplay(held)
+  }
+
+  /** Determines where a copy in a hive continues if its log does not, and follows the log from there. @param offset of the copy's last record. */
+  async #join(running: Running, log: ReadableLog, shard: number, offset: number): Promise<void> {
+    const held = running.shards.get(shard)
+    if (held === undefined) return
+    const joining = (held.state = { kind: 'joining' })
+    endReplay(held)
+    const isOver = (): boolean => held.state !== joining
+    const before = { log: held.log!, offset: await this.#recall(running, held, shard, offset, isOver) }
+    if (isOver()) return
+    const place = await this.#options.others!.continueLog(shard, before)
+    if (isOver()) return
+    held.state = { kind: 'open' }
+    if (place === null) return
+    if (place.log !== before.log) {
+      held.log = place.log
+      this.#send(running, { kind: 'replaced', shard, first: place.log })
+    }
+    this.#follow(running, log, shard, place.offset + 1)
+  }
+
+  /** Applies records that a copy had received earlier, and that the servers have lost or cannot deliver. Resolves with the offset of the copy's last record after that. */
+  async #recall(running: Running, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
+    const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
+    held.replay = { end: Infinity, done }
+    for await (const record of this.#options.others!.received(shard, offset + 1)) {
+      if (isOver()) return offset
+      this.#forward(running, shard, record)
+      offset = record.offset
+    }
+    if (isOver()) return offset
+    running.outbox.flush()
+    held.replay = { end: offset, done }
+    this.#applied(held, held.applied)
+    return replayed.then(() => offset)
+  }
+
+  /** Hands records to the worker. Those that the log has lost are skipped and reported, and the rest is served. */
+  #follow(running: Running, log: ReadableLog, shard: number, from: number): void {
+    const { worker, outbox } = running
+    const held = running.shards.get(shard)!
+    let last = from - 1
+    const cancel = log.follow(
+      shard,
+      from,
+      (record) => {
+        last = record.offset
+        this.#forward(running, shard, record)
+      },
+      (why) => {
+        if (running.worker !== worker || this.#stopping) return
+        outbox.hurry(shard)
+        outbox.flush()
+        const { logger, logDirectory, others } = this.#options
+        if (others !== undefined && (why.kind === 'regressed' || (why.kind === 'truncated' && isLaterLog(why.first, from)))) {
+          logger.warn({ shard, applied: last, ...why }, 'the servers lack records that this node has: it finds where the log continues')
+          return void this.#join(running, log, shard, last)
+        }
+        if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
+          this.#send(running, { kind: 'skip', shard, until: why.first - 1 })
+          this.#follow(running, log, shard, why.first)
+          return
+        }
+        if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
+          endReplay(held)
+          return
+        }
+        if (why.kind === 'regressed') {
+          logger.error(
+            { shard, log: logDirectory, applied: from - 1, ...why },
+            'the log ends before what a shard has applied: its newest records are lost',
+          )
+          this.#applied(held, why.last)
+          this.#send(running, { kind: 'regressed', shard, last: why.last })
+          this.#follow(running, log, shard, why.last + 1)
+          return
+        }
+        const until = why.kind === 'truncated' ? why.first - 1 : why.offset
+        if (why.kind === 'truncated') this.recordsLost += why.first - from
+        else {
+          this.recordsLost++
+          this.recordsCorrupt++
+        }
+        logger.error({ shard, log: logDirectory, until, ...why }, 'records of the log are damaged: the shard continues after them')
+        this.#send(running, { kind: 'skip', shard, until })
+        this.#follow(running, log, shard, until + 1)
+      },
+    )
+    held.unfollow = cancel
+  }
+
+  #forward(running: Running, shard: number, record: LogRecord): void {
+    this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
+    const replay = running.shards.get(shard)?.replay ?? null
+    if (replay === null && this.#options.others?.mayWait(shard) === true) running.outbox.addLater({ shard, ...record })
+    else running.outbox.add({ shard, ...record }, replay !== null && record.offset < replay.end)
+  }
+
+  /** Has all records applied that these shards have received. */
+  hurry(shards: readonly number[]): void {
+    for (const shard of shards) this.#workerOf(shard).outbox.hurry(shard)
+  }
+
+  #send(running: Running, message: ToWorker, transfer: readonly ArrayBuffer[] = []): void {
+    running.worker?.send(message, transfer)
+  }
+
+  #heard(running: Running, message: FromWorker): void {
+    switch (message.kind) {
+      case 'opened': {
+        const held = running.shards.get(message.shard)
+        if (held !== undefined) {
+          held.state = { kind: 'open' }
+          held.applied = message.applied
+          held.log = message.log
+          held.onOpened()
+        }
+        this.publisher = Math.max(this.publisher, message.publisher)
+        return
+      }
+      case 'abandoned':
+        running.leaving.get(message.shard)?.()
+        running.leaving.delete(message.shard)
+        return
+      case 'applied': {
+        const { offsets, refusals } = message
+        for (let i = 0; i < offsets.length; i += 3) {
+          const shard = offsets[i]!
+          const offset = offsets[i + 1]!
+          this.#applied(running.shards.get(shard), offset)
+          if (this.replay.done < this.replay.total) this.replay.done++
+          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!)
+        }
+        return
+      }
+      case 'snapshot':
+        this.#options.others?.saved(message.shard, message.applied)
+        void this.#trim(message.shard, message.trimBefore)
+        return
+      case 'answer':
+        this.#requests.resolve(message.id, message.body)
+        return
+      case 'failure':
+        this.#requests.reject(message.id, new PromhiveError(message.code, message.message, message.detail))
+        return
+      case 'log':
+        this.#options.logger[message.level](message.fields, message.message)
+        return
+    }
+  }
+
+  async #trim(shard: number, before: number): Promise<void> {
+    const { clock, logger, onTrimmed } = this.#options
+    const started = clock.monotonicMs()
+    let failed = false
+    try {
+      await (await this.#log!).trim(shard, before)
+    } catch (thrown) {
+      failed = true
+      logger.error({ shard, err: messageOf(thrown) }, 'cannot trim the log: it is tried again after the next snapshot')
+    }
+    onTrimmed(clock.monotonicMs() - started, failed)
+  }
+
+  #exited(running: Running, why: string): void {
+    running.worker = null
+    Atomics.add(this.#labelStamps, running.index, 1)
+    running.outbox.clear()
+    for (const held of running.shards.values()) close(held)
+    for (const gone of running.leaving.values()) gone()
+    running.leaving.clear()
+    this.#requests.rejectOf(running.index, new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`))
+    if (this.#stopping) return
+    const { clock, random } = this.#options
+    if (clock.monotonicMs() - running.startedMs >= restartDefault.quietMs) running.failures = 0
+    const delayMs = Math.round(backOffMs(restartDefault, running.failures++, random))
+    this.restarts++
+    this.#options.logger.error({ worker: running.index, why, delayMs }, 'a storage worker ended and is started again')
+    clock.after(delayMs, () => {
+      this.#start(running).catch((thrown: unknown) => this.#exited(running, String(thrown)))
+    })
+  }
+
+  /**
+   * Asks one worker, about all series it has or about those of some shards. The signal makes the worker stop within its next check.
+   * @param transfer buffers of the question that are transferred to the worker.
+   */
+  ask<Q, A>(
+    worker: number,
+    { name: op }: Operation<Q, A>,
+    body: Q,
+    signal?: Cancellation,
+    shards: readonly number[] | null = null,
+    transfer: readonly ArrayBuffer[] = [],
+  ): Promise<A> {
+    const running = this.#running[worker]!
+    if (running.worker === null) return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
+    // requests that name shards read their samples, or need the series that their records announce
+    if (shards !== null) this.hurry(shards)
+    return this.#requests.add(worker, signal, (id, slot) => this.#send(running, { kind: 'request', id, slot, op, body, shards }, transfer))
+  }
+
+  /** Asks the worker that has a shard. */
+  askOwner<Q, A>(shard: number, operation: Operation<Q, A>, question: Q): Promise<A> {
+    this.hurry([shard])
+    return this.ask(this.#workerOf(shard).index, operation, question)
+  }
+
+  /** Asks every worker; the answers in worker order. */
+  readonly askAll: SeriesHolders['askAll'] = (operation, question, signal) => this.askAbout(null, operation, question, signal)
+
+  /** Asks every worker about the series of some shards; null: of all. */
+  askAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, question: Q, signal?: Cancellation): Promise<A[]> {
+    return Promise.all(this.#running.map(({ index }) => this.ask(index, operation, question, signal, shards)))
+  }
+
+  /** Ends the workers without snapshots, because opening the storage has failed. */
+  async giveUp(): Promise<void> {
+    this.#stopping = true
+    await Promise.all(this.#running.map(async ({ worker }) => worker?.end()))
+  }
+
+  /** Snapshots every shard and ends the workers. */
+  async stop(): Promise<void> {
+    this.#stopping = true
+    for (const running of this.#running) {
+      for (const held of running.shards.values()) held.unfollow()
+      running.outbox.hurryAll()
+    }
+    await Promise.allSettled(this.#running.map((running) => this.ask(running.index, closeWorker, null)))
+    await Promise.all(this.#running.map(async (running) => running.worker?.end()))
+  }
+}

@@ -1,0 +1,94 @@
+// The missing parts of an answer. In a hive, nodes with samples may be unavailable: a caller that passes a `Gaps` gets all readable samples, and a description of the missing ones.
+import { largest, smallest } from '../../../src/base/extremes.ts'
+
+export type GapsOptions = Readonly<{
+  /** The start of the range that is read: missing samples before it are not gaps. */
+  startMs: number
+  /** Whether a shard is left out if its copy lacks a part of the range, because values that are calculated over the whole range would be wrong. */
+  needsWholeRange?: boolean
+}>
+
+export class Gaps {
+  readonly startMs: number
+  readonly needsWholeRange: boolean
+  /** Number of all shards. */
+  shards = 0
+  readonly #unread = new Set<number>()
+  /** By shard: samples before this time may be missing. */
+  readonly #until = new Map<number, number>()
+  /** By shard: samples that were written from this time on may be missing. */
+  readonly #from = new Map<number, number>()
+  readonly #logLost = new Set<number>()
+  readonly #forgotten = new Set<number>()
+  readonly #kept = new Set<number>()
+
+  constructor({ startMs, needsWholeRange = false }: GapsOptions) {
+    this.startMs = startMs
+    this.needsWholeRange = needsWholeRange
+  }
+
+  /** Nothing of the shard can be read. */
+  lacksAll(shard: number): void {
+    this.#unread.add(shard)
+  }
+
+  lacksBefore(shard: number, untilMs: number): void {
+    if (untilMs > this.startMs) this.#until.set(shard, untilMs)
+  }
+
+  /** Records since this time may be missing. That concerns any range, because writers may send old samples. */
+  lacksSince(shard: number, fromMs: number): void {
+    this.#from.set(shard, fromMs)
+  }
+
+  /** The servers have lost the log of the shard: any sample may be missing until the log continues. */
+  lacksLog(shard: number): void {
+    this.#logLost.add(shard)
+  }
+
+  /** Nodes have crashed, and cannot ask the servers for the last records that they received. */
+  lacksNewest(shard: number): void {
+    this.#forgotten.add(shard)
+  }
+
+  /** The copy has yet to receive records that wait on the disks of their writers. */
+  lacksKept(shard: number): void {
+    this.#kept.add(shard)
+  }
+
+  get isEmpty(): boolean {
+    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#kept.size === 0
+  }
+
+  /** What is missing, a sentence for each reason. */
+  warnings(): string[] {
+    const share = (size: number): string => `${size} of ${this.shards} shards`
+    const texts: string[] = []
+    if (this.#unread.size > 0)
+      texts.push(`partial response: the series of ${share(this.#unread.size)} are missing, because no node that has them answers`)
+    if (this.#until.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#until.size)}, samples from before ${time(largest(this.#until.values()))} may be missing, because no node that has them answers`,
+      )
+    if (this.#from.size > 0) {
+      const fromMs = smallest(this.#from.values())
+      const samples = fromMs > 0 ? `samples written since ${time(fromMs)}` : 'samples'
+      texts.push(`partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`)
+    }
+    if (this.#logLost.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,
+      )
+    if (this.#forgotten.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#forgotten.size)}, the last samples before a crash may be missing, because the NATS servers have not answered since`,
+      )
+    if (this.#kept.size > 0)
+      texts.push(`partial response: in ${share(this.#kept.size)}, samples are missing that wait on the disk of a node for the NATS servers`)
+    return texts
+  }
+}
+
+function time(ms: number): string {
+  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : 'now'
+}

@@ -1,0 +1,26 @@
+// For readers that begin in the middle of a log: all series that a shard's publishers have announced so far, with the time of each one's newest sample.
+import { labelBytes } from '../../../src/model/label-bytes.ts'
+import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import type { Base } from '../../remote-write/announced.ts'
+import type { Shard } from './shard.ts'
+
+/** Small records let a reader do other work in between. */
+const seriesPerRecord = 2_000
+
+export function announcedSeries({ publishers, head, applied }: Shard): Base {
+  const all = Array.from(publishers, ([publisher, { refs, lastSequence }]) => {
+    const records: Uint8Array[] = []
+    const builder = new WriteBatchBuilder()
+    let count = 0
+    refs.forEach((entry, ref) => {
+      if (entry === 0) return
+      builder.announce(ref, labelBytes(head.labels(entry - 1)))
+      const newestMs = head.xor.times[entry - 1]!
+      if (newestMs > -Infinity) builder.add(ref, newestMs, 0)
+      if (++count % seriesPerRecord === 0) records.push(builder.encode(0))
+    })
+    if (!builder.empty) records.push(builder.encode(0))
+    return { publisher, sequence: lastSequence, records }
+  })
+  return { offset: applied, publishers: all }
+}

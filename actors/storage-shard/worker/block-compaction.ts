@@ -1,0 +1,165 @@
+// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples, in steps between records and requests. Retention, which removes
+// old blocks, is decided for all workers together (src/server/storage/maintenance.ts).
+import type { Logger } from '../../../src/base/logger.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { stepsWhile, type Steps } from '../../../src/base/steps.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
+import { compactBlocks } from '../../../src/tsdb/compact/merge.ts'
+import { blockGroups, blockRanges, planCompaction } from '../../../src/tsdb/compact/plan.ts'
+import { writeWholeBlocks, type WholeBlockPlan } from '../../../src/tsdb/compact/whole-blocks.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import { overlap } from './block-owners.ts'
+import { waitingForUpload } from './uploaded-blocks.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { WorkerJobs } from './jobs.ts'
+import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
+
+const compactionJob = 'compaction'
+const cleaningJob = 'clean tombstones'
+
+export type BlockCompactionParts = Readonly<{
+  disk: Disk
+  clock: Clock
+  jobs: WorkerJobs
+  setup: WorkerSetup
+  log: Logger
+  metrics: BlockMetrics
+  blocks: WorkerBlocks
+  deletions: BlockDeletions
+  /** Whether any shard still replays its log. */
+  isReplaying: () => boolean
+}>
+
+export class BlockCompaction {
+  readonly #parts: BlockCompactionParts
+  options: BlockOptions
+  /** Blocks that a compaction is reading. */
+  #compacting: readonly BlockReader[] = []
+
+  constructor(parts: BlockCompactionParts) {
+    this.#parts = parts
+    this.options = parts.setup.blocks
+    parts.blocks.beforeForgetting = (block) => {
+      if (!this.#compacting.includes(block)) return
+      for (const job of [compactionJob, cleaningJob]) parts.jobs.cancel(job)
+    }
+  }
+
+  start(): void {
+    this.#parts.jobs.start(compactionJob, this.#compactionSteps(), { urgent: false })
+  }
+
+  *#compactionSteps(): Steps {
+    for (;;) {
+      // blocks that still lack a deletion must get it before they are merged with others
+      if (this.#parts.isReplaying() || !this.#parts.deletions.areWritten) return
+      const plan = this.#plan()
+      if (plan.length === 0) return
+      this.#parts.metrics.compactionsTriggered++
+      const made = yield* this.#compact(plan)
+      if (made === 'failed') return
+      if (made === 'done' && plan.length > 1 && overlap(plan)) this.#parts.metrics.verticalCompactions++
+    }
+  }
+
+  #plan(): BlockReader[] {
+    const ranges = blockRanges(this.#parts.setup.chunkRangeMs, Math.max(this.#parts.setup.chunkRangeMs, this.options.maxBlockMs))
+    const isWaiting = waitingForUpload(this.#parts.disk, this.options.uploadsFile ?? '', this.#parts.log)
+    const metas = this.#parts.blocks.inOrder().flatMap(({ meta }) => (isWaiting(meta) ? [] : [meta]))
+    for (const group of blockGroups(metas)) {
+      const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
+      // a block whose compaction failed is ignored: as part of an overlap, it would be compacted again and again
+      if (plan.length > 0 && !plan.some(({ compaction }) => compaction.failed)) return plan.map(({ ulid }) => this.#parts.blocks.get(ulid)!)
+    }
+    return []
+  }
+
+  /** Merges blocks into one. If their tombstones change in the meantime, the merge is cancelled and planned again. */
+  *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
+    const started = this.#parts.clock.monotonicMs()
+    const tombstones = plan.map((block) => block.tombstones)
+    const steps = compactBlocks(
+      this.#parts.disk,
+      this.#parts.setup.dataDirectory,
+      plan,
+      this.#parts.setup.blockSegmentBytesMax,
+      this.options.floatEncoding,
+    )
+    this.#compacting = plan
+    this.#parts.metrics.writing++
+    try {
+      const made = yield* stepsWhile(steps, () => plan.every((block, i) => block.tombstones === tombstones[i]))
+      if (made === null) return 'changed'
+      this.#compacting = []
+      const { value: meta } = made
+      if (meta !== null) {
+        this.#parts.blocks.add(meta.ulid)
+        if (this.#parts.blocks.get(meta.ulid) === undefined) throw new PromhiveError('INTERNAL', `block ${meta.ulid} does not open`)
+      }
+      for (const block of plan) this.#parts.blocks.remove(block)
+      this.#parts.metrics.compactions++
+      this.#parts.metrics.duration.observe((this.#parts.clock.monotonicMs() - started) / 1000)
+      this.#parts.log.info({ parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null }, 'compact blocks')
+      return 'done'
+    } catch (thrown) {
+      this.#parts.metrics.compactionFailures++
+      this.#parts.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
+      return 'failed'
+    } finally {
+      this.#compacting = []
+      this.#parts.metrics.writing--
+    }
+  }
+
+  /** Rewrites every block with tombstones, without its deleted samples. Resolves when all are rewritten. */
+  cleanTombstones(): Promise<void> {
+    const done = Promise.withResolvers<void>()
+    if (this.#parts.jobs.has(cleaningJob))
+      return Promise.reject(new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: this is already in progress'))
+    const outcome = { failure: new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: the storage is closing') as PromhiveError | null }
+    this.#parts.jobs.start(cleaningJob, this.#cleanSteps(outcome), {
+      urgent: false,
+      done: () => (outcome.failure === null ? done.resolve() : done.reject(outcome.failure)),
+    })
+    return done.promise
+  }
+
+  *#cleanSteps(outcome: { failure: PromhiveError | null }): Steps {
+    const started = this.#parts.clock.monotonicMs()
+    const seen = new Set<string>()
+    for (;;) {
+      const block = this.#parts.blocks.inOrder().find(({ meta, tombstones }) => tombstones.count > 0 && !seen.has(meta.ulid))
+      if (block === undefined) break
+      const made = yield* this.#compact([block])
+      if (made === 'changed') continue
+      seen.add(block.meta.ulid)
+      if (made === 'failed') {
+        outcome.failure = new PromhiveError('INTERNAL', `cannot clean tombstones of block ${block.meta.ulid}`)
+        return
+      }
+    }
+    outcome.failure = null
+    this.#parts.metrics.cleanup.observe((this.#parts.clock.monotonicMs() - started) / 1000)
+  }
+
+  /** Begins to write additional copies, one block per window, to a separate directory, unless this is already in progress. */
+  startWholeBlocks(directory: string, plan: WholeBlockPlan): void {
+    this.#parts.jobs.start('whole blocks', this.#wholeSteps(directory, plan), { urgent: false })
+  }
+
+  *#wholeSteps(directory: string, plan: WholeBlockPlan): Steps {
+    const { dataDirectory, blockSegmentBytesMax } = this.#parts.setup
+    try {
+      yield* writeWholeBlocks(this.#parts.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
+      this.#parts.log.info(
+        { directory, written: plan.missing.length, removed: plan.obsolete.length },
+        'Windows are written as whole blocks',
+      )
+    } catch (thrown) {
+      this.#parts.log.error({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
+    }
+  }
+}

@@ -1,0 +1,315 @@
+// Writes samples of the head to blocks, in steps: first the oldest window that has passed, then out-of-order samples, with one block per window.
+//
+//   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
+//
+// Only deletions change samples in a window that has passed: after a deletion, the block is written again from the beginning. A block's name is derived from its window,
+// so if a cut is repeated after a crash, its block is found to exist, or to have been compacted into another one.
+import { largest, smallest } from '../../../src/base/extremes.ts'
+import { stepsWhile, type Steps } from '../../../src/base/steps.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import { blockHints, newCompaction } from '../../../src/tsdb/block/meta.ts'
+import { blockUlid, lateBlockUlid } from '../../../src/tsdb/block/ulid.ts'
+import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
+import { chunkEncoding, decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
+import { encodeChunks, type ChunkData } from '../../../src/tsdb/chunks/encode.ts'
+import { joinChunks, type FloatEncoding } from '../../../src/tsdb/chunks/join.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
+import { readSeries } from '../../../src/tsdb/head/read.ts'
+import { headChunks } from '../../../src/tsdb/head/chunks.ts'
+import type { Head } from '../../../src/tsdb/head/head.ts'
+import type { FrozenChunks } from '../../../src/tsdb/head/out-of-order.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import { seriesByLabels } from './series-by-labels.ts'
+import type { Shard } from './shard.ts'
+
+/** Generation of the shards, named in the blocks that they cut. Another number of shards is another generation. */
+export const generation = 1
+
+/** Series written between two pauses. */
+const seriesPerStep = 32
+
+type Bounds = Readonly<{ minTime: number; maxTime: number }>
+/** `bounds` is called when all series are written. */
+type Target = Readonly<{ directory: string; ulid: string; bounds: () => Bounds; hints: readonly string[] }>
+
+export type BlockCutParts = Readonly<{ disk: Disk; clock: Clock; metrics: BlockMetrics; segmentBytesMax: number }>
+
+export class BlockCut {
+  readonly #disk: Disk
+  readonly #clock: Clock
+  readonly #metrics: BlockMetrics
+  readonly #segmentBytesMax: number
+  /** Encoding of floats in new blocks. */
+  floats: FloatEncoding = 'xor'
+  /** Whether native histograms are written in the encodings that have room for start times. */
+  histogramStarts = false
+  readonly #columns = new SampleColumns()
+  constructor({ disk, clock, metrics, segmentBytesMax }: BlockCutParts) {
+    this.#disk = disk
+    this.#clock = clock
+    this.#metrics = metrics
+    this.#segmentBytesMax = segmentBytesMax
+  }
+
+  /** Chunks as a block has them: full, and as small as possible. */
+  #packed(head: Head, chunks: readonly ChunkData[]): ChunkData[] {
+    return joinChunks(chunks, head.options.samplesPerChunk, true, this.floats)
+  }
+
+  /** The same for chunks of the head, with their start times, which the head keeps elsewhere. */
+  #completed(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
+    const needsStarts = this.histogramStarts && chunks.some(({ encoding }) => encoding !== chunkEncoding.xor)
+    if (!needsStarts && !head.starts.has(series)) return this.#packed(head, chunks)
+    const columns = this.#columns
+    columns.clear()
+    for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, columns)
+    return this.#encoded(head, series, columns)
+  }
+
+  #encoded(head: Head, series: number, columns: SampleColumns): ChunkData[] {
+    head.starts.fill(series, columns, 0)
+    return this.#packed(head, encodeChunks(columns, 0, columns.length, this.histogramStarts))
+  }
+
+  /**
+   * Writes the shard's oldest window, and late samples, to blocks. `present` returns whether a block need not be written; `written` is called when one is
+   * visible. Then both are dropped from the head.
+   */
+  *oldestWindow(
+    shard: Shard,
+    given: Readonly<{
+      directory: string
+      chunkRangeMs: number
+      present: (ulid: string) => boolean
+      written: (ulid: string) => void
+      /** Called when the window has been dropped from the head. If it returns false, late samples remain there. */
+      dropped: () => boolean
+    }>,
+  ): Steps {
+    const { directory, chunkRangeMs, present, written } = given
+    const start = shard.windowStart
+    const end = start + chunkRangeMs
+    const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
+    for (;;) {
+      const version = versionOf([shard])
+      if (!present(ulid)) {
+        const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [] }
+        const mine = yield* membersOf([shard])
+        const whole = yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
+        if (!whole) continue
+        written(ulid)
+      }
+      yield
+      if (versionOf([shard]) === version) break
+    }
+    yield* this.#collect(shard.dropUntil(end))
+    this.#metrics.cuts++
+    yield
+    if (given.dropped()) yield* this.#outOfOrder(shard, given)
+  }
+
+  /**
+   * Writes the series in the shard's `retiring` to blocks, one per window, and drops them from the head, except for those that are announced again in the
+   * meantime. `offset` is that of the record that requested this.
+   */
+  *staleSeries(
+    shard: Shard,
+    offset: number,
+    { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1],
+  ): Steps {
+    const retiring = shard.retiring!
+    for (;;) {
+      const version = versionOf([shard])
+      const mine = (yield* membersOf([shard])).filter((series) => retiring.has(series))
+      let oldest = Infinity
+      let newest = -Infinity
+      for (const series of mine) {
+        oldest = Math.min(oldest, shard.head.oldestTime(series))
+        newest = Math.max(newest, shard.head.xor.times[series]!)
+      }
+      let whole = true
+      for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest && whole; start += chunkRangeMs) {
+        yield
+        const end = start + chunkRangeMs
+        const ulid = blockUlid(shard.id, start, end, 'stale series', offset)
+        if (present(ulid)) continue
+        const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.staleSeries] }
+        whole = yield* this.#write([shard], target, mine, (series) =>
+          retiring.has(series) ? this.#inOrder(shard, series, start, end) : [],
+        )
+        if (whole) written(ulid)
+      }
+      yield
+      if (whole && versionOf([shard]) === version) break
+    }
+    yield* this.#collect(shard.dropRetiring())
+  }
+
+  *#collect(drop: Steps): Steps {
+    const started = this.#clock.monotonicMs()
+    yield* drop
+    this.#metrics.collection.observe((this.#clock.monotonicMs() - started) / 1000)
+  }
+
+  /**
+   * Writes all head samples of some shards as one block to another directory, for snapshots, which need no block per shard. The block may or may not contain
+   * samples that arrive in the meantime. If the block exists, it is not written again. Returns its name; null if there are no samples.
+   */
+  *whole(shards: readonly Shard[], directory: string): Steps<string | null> {
+    const [first] = shards
+    if (first === undefined) return null
+    const { head } = first
+    const late = head.outOfOrder
+    const columns = new SampleColumns()
+    const bounds = (): Bounds => ({
+      minTime: smallest(shards.map((shard) => Math.min(shard.minTime, late.oldestTime(shard.id)))),
+      maxTime: largest(shards.map((shard) => Math.max(shard.maxTime, late.newestTime(shard.id)))) + 1,
+    })
+    const chunksOf = (series: number): ChunkData[] => {
+      if (!late.has(series)) return this.#completed(head, series, headChunks(head, series, -Infinity, Infinity))
+      columns.clear()
+      readSeries(head, series, -Infinity, Infinity, columns)
+      return this.#encoded(head, series, columns)
+    }
+    for (;;) {
+      const { minTime, maxTime } = bounds()
+      if (!(maxTime > minTime)) return null
+      const ulid = blockUlid(first.id, minTime, maxTime, 'snapshot', largest(shards.map(({ applied }) => applied)))
+      const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
+      if (isWritten()) return ulid
+      const version = versionOf(shards)
+      const mine = yield* membersOf(shards)
+      if (versionOf(shards) !== version) continue
+      if (yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, mine, chunksOf)) return isWritten() ? ulid : null
+    }
+  }
+
+  /**
+   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it exists. Like blocks of late samples, they may
+   * overlap other blocks and the head. Returns their names.
+   */
+  *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
+    const { head } = shard
+    const members = yield* membersOf([shard])
+    const columns = new SampleColumns()
+    const read = (series: number, startMs: number, endMs: number): SampleColumns => {
+      columns.clear()
+      readSeries(head, series, startMs, endMs, columns)
+      return columns
+    }
+    const starts = new Set<number>()
+    for (const series of members) {
+      const { times, length } = read(series, -Infinity, Infinity)
+      for (let i = 0; i < length; i++) starts.add(Math.floor(times[i]! / chunkRangeMs) * chunkRangeMs)
+    }
+    const names: string[] = []
+    for (const start of starts) {
+      const end = start + chunkRangeMs
+      const ulid = blockUlid(shard.id, start, end, 'recovered', offset)
+      names.push(ulid)
+      if (this.#disk.exists(`${directory}/${ulid}`)) continue
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
+      yield* this.#write([shard], target, members, (series) => this.#encoded(head, series, read(series, start, end - 1)))
+    }
+    return names
+  }
+
+  #inOrder(shard: Shard, series: number, start: number, end: number): ChunkData[] {
+    const { head } = shard
+    if (head.openFrom(series) < end) head.closeChunk(series)
+    const chunks = this.#completed(head, series, headChunks(head, series, start, end - 1))
+    for (const chunk of chunks) this.#metrics.firstCut(chunk)
+    return chunks
+  }
+
+  *#outOfOrder(shard: Shard, { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1]): Steps {
+    const late = shard.head.outOfOrder
+    for (;;) {
+      const { applied } = shard
+      const version = versionOf([shard])
+      const frozen: FrozenChunks = late.freeze(shard.id)
+      if (frozen.size === 0) return
+      const mine = (yield* membersOf([shard])).filter((series) => frozen.has(series))
+      let whole = true
+      for (const start of late.windowsOf(frozen, chunkRangeMs)) {
+        const end = start + chunkRangeMs
+        const ulid = lateBlockUlid(shard.id, start, end, applied)
+        if (present(ulid)) continue
+        const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
+        const range = { startMs: start, endMs: end - 1 }
+        const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
+        whole = yield* this.#write([shard], target, mine, chunksOf)
+        if (!whole) break
+        written(ulid)
+        yield
+      }
+      // a block that was written before a deletion gets tombstones for the deleted samples, like all blocks
+      if (!whole || versionOf([shard]) !== version) continue
+      shard.head.views.beforeRemoval()
+      late.drop(frozen)
+      return
+    }
+  }
+
+  /** Returns false if a deletion occurred in the meantime, or series have left the head: then nothing is written. */
+  *#write(
+    shards: readonly Shard[],
+    { directory, ulid, bounds, hints }: Target,
+    members: readonly number[],
+    chunksOf: (series: number) => ChunkData[],
+  ): Steps<boolean> {
+    const version = versionOf(shards)
+    const isSame = (): boolean => versionOf(shards) === version
+    const [first] = shards
+    const writer = new BlockWriter(this.#disk, directory, ulid, this.#segmentBytesMax)
+    let finished = false
+    this.#metrics.writing++
+    try {
+      let steps = 0
+      for (const series of members) {
+        const chunks = chunksOf(series)
+        if (chunks.length > 0) writer.add(first!.head.labels(series), chunks)
+        if (++steps % seriesPerStep !== 0) continue
+        yield
+        if (!isSame()) return false
+      }
+      yield
+      if (!isSame()) return false
+      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation } : null
+      const description = { compaction: newCompaction(ulid, hints), shard }
+      finished =
+        (yield* stepsWhile(
+          writer.finishing(() => ({ ...bounds(), ...description })),
+          isSame,
+        )) !== null
+      return finished
+    } finally {
+      this.#metrics.writing--
+      if (!finished) abort(writer)
+    }
+  }
+}
+
+/** A number that changes with every deletion, and when series leave the head: lists of series and samples that were read before are then out of date. */
+function versionOf(shards: readonly Shard[]): number {
+  return shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
+}
+
+/** Removes an unfinished block. Files that cannot be removed now go at the next start, or when the block is written again. */
+function abort(writer: BlockWriter): void {
+  try {
+    writer.abort()
+  } catch {
+    // the error that led here is reported instead
+  }
+}
+
+/** The series of some shards, sorted by labels. Begins again if series have left the head in the meantime. */
+function* membersOf(shards: readonly Shard[]): Steps<number[]> {
+  for (;;) {
+    const version = versionOf(shards)
+    const found = yield* stepsWhile(seriesByLabels(shards), () => versionOf(shards) === version)
+    if (found !== null) return found.value
+  }
+}

@@ -1,0 +1,171 @@
+// Writes the deletions in the log to blocks, as tombstones. A deletion is a record like any other: it is durable before it is acknowledged. If a crash
+// prevents the tombstones, they are written when the log is replayed. Blocks that already have a deletion must not get it again, because it would also hide samples
+// that were appended after it. So ‹data›/promhive/shards/‹shard›/deletions contains the record up to which the blocks have all deletions.
+//
+//   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletions: n + 1
+//
+// If the file were written before such a cut, a replay could cut a block with samples that n deletes, although the file says that all blocks have this deletion.
+// For blocks that were cut since the start, the last record in them is known.
+import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
+import { crc32c } from '../../../src/base/crc32c.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import { count, integer, object } from '../../../src/base/shape.ts'
+import { replaceFile, type Disk } from '../../../src/ports/disk.ts'
+import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { shardDirectory } from '../shared/shard-files.ts'
+import type { WorkerBlocks } from './blocks.ts'
+
+export type BlockDeletionsParts = Readonly<{
+  disk: Disk
+  dataDirectory: string
+  log: Logger
+  blocks: Pick<WorkerBlocks, 'of'>
+  /** Whether there are pending cuts because of earlier records. */
+  hasCutsAhead: (shard: number) => boolean
+}>
+
+/** Deletions of one record. `isNew`: blocks from before the start may lack them. `isWritten`: their tombstones are durable. */
+type Waiting = { readonly offset: number; readonly deletions: readonly BatchDeletion[]; readonly isNew: boolean; isWritten: boolean }
+
+const progressShape = object({ offset: count, check: integer })
+
+export class BlockDeletions {
+  readonly #parts: BlockDeletionsParts
+  /** Offset of the last record in blocks that were cut since the start. */
+  readonly #cutAt = new WeakMap<BlockReader, number>()
+  /** By shard: the first offset whose deletions the blocks may lack. */
+  readonly #done = new Map<number, number>()
+  /** By shard: deletions that its file does not cover yet, in order. Queries do not see the deleted samples any more. */
+  readonly #waiting = new Map<number, Waiting[]>()
+
+  filesDamaged = 0
+
+  constructor(parts: BlockDeletionsParts) {
+    this.#parts = parts
+  }
+
+  /** A block was cut that has the samples of all records up to `offset`. */
+  wasCut(block: BlockReader, offset: number): void {
+    this.#cutAt.set(block, offset)
+  }
+
+  /** Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by `retry`. */
+  apply(shard: number, offset: number, deletions: readonly BatchDeletion[]): void {
+    const waiting = this.#waiting.get(shard) ?? []
+    waiting.push({ offset, deletions, isNew: offset >= this.#offset(shard), isWritten: false })
+    this.#waiting.set(shard, waiting)
+    this.retry(shard)
+  }
+
+  /** Whether the tombstones of all deletions are durable. */
+  get areWritten(): boolean {
+    return [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
+  }
+
+  /** Writes tombstones that could not be written before. True where nothing is left to do. */
+  retry(shard: number): boolean {
+    const waiting = this.#waiting.get(shard)
+    if (waiting === undefined) return true
+    try {
+      // every deletion is tried, because it hides its samples in memory even if the disk fails
+      let failure: unknown = null
+      for (const one of waiting) if (!one.isWritten) failure = this.#write(shard, one) ?? failure
+      if (failure !== null) throw failure
+      if (this.#parts.hasCutsAhead(shard)) return false
+      const newest = waiting.at(-1)!
+      if (newest.isNew) this.#save(shard, newest.offset + 1)
+    } catch (thrown) {
+      this.#parts.log.error(
+        { shard, deletions: waiting.length, err: messageOf(thrown) },
+        'cannot write tombstones of blocks: it is tried again in a minute',
+      )
+      return false
+    }
+    this.#waiting.delete(shard)
+    return true
+  }
+
+  /** The log has lost its end: new records get the offsets after `last`, and are newer than all records in blocks. */
+  regress(shard: number, last: number): void {
+    for (const block of this.#parts.blocks.of(shard)) if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
+    this.#waiting.delete(shard)
+    if (this.#offset(shard) > last + 1) this.#save(shard, last + 1)
+  }
+
+  forget(shard: number): void {
+    this.#waiting.delete(shard)
+    this.#done.delete(shard)
+  }
+
+  /** Returns the last error, or null if all tombstones are durable. */
+  #write(shard: number, one: Waiting): unknown {
+    let failure: unknown = null
+    for (const block of this.#parts.blocks.of(shard)) {
+      const cutAt = this.#cutAt.get(block)
+      if (cutAt === undefined ? !one.isNew : cutAt >= one.offset) continue
+      for (const deletion of one.deletions) failure = this.#delete(block, deletion) ?? failure
+    }
+    one.isWritten = failure === null
+    return failure
+  }
+
+  /** Returns an error if another attempt may succeed, else null. A block that is damaged or deleted is not served, so it needs no tombstones. */
+  #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): unknown {
+    if (endMs < block.meta.minTime || startMs >= block.meta.maxTime) return null
+    try {
+      block.delete(matchers, startMs, endMs)
+      return null
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError) || (thrown.code !== 'STORAGE_CORRUPT' && thrown.code !== 'NOT_FOUND')) return thrown
+      this.#parts.log.error({ block: block.meta.ulid, err: thrown.message }, 'cannot delete in a damaged block')
+      return null
+    }
+  }
+
+  /** The first offset whose deletions the blocks may lack. */
+  #offset(shard: number): number {
+    let offset = this.#done.get(shard)
+    if (offset === undefined) this.#done.set(shard, (offset = this.#load(shard)))
+    return offset
+  }
+
+  #load(shard: number): number {
+    const { disk, dataDirectory, log } = this.#parts
+    return readProgress(disk, dataDirectory, shard, (path, problem) => {
+      this.filesDamaged++
+      log.error({ path, problem }, 'the file is damaged: deletions that are still in the log are repeated in blocks')
+    })
+  }
+
+  #save(shard: number, offset: number): void {
+    const { disk, dataDirectory } = this.#parts
+    const path = progressPath(dataDirectory, shard)
+    replaceFile(disk, path, utf8Bytes(JSON.stringify({ offset, check: checkOf(offset) }) + '\n'))
+    this.#done.set(shard, offset)
+  }
+}
+
+function progressPath(dataDirectory: string, shard: number): string {
+  return `${shardDirectory(dataDirectory, shard)}/deletions`
+}
+
+/** The first offset whose deletions the blocks of a shard may lack. `onDamaged` is called for a damaged file. */
+export function readProgress(disk: Disk, dataDirectory: string, shard: number, onDamaged: (path: string, problem: string) => void): number {
+  const path = progressPath(dataDirectory, shard)
+  if (!disk.exists(path)) return 0
+  let problem = 'checksum does not match'
+  try {
+    const { offset, check } = progressShape(JSON.parse(utf8Text(disk.read(path))), '')
+    if (check === checkOf(offset)) return offset
+  } catch (thrown) {
+    problem = messageOf(thrown)
+  }
+  onDamaged(path, problem)
+  return 0
+}
+
+function checkOf(offset: number): number {
+  return crc32c(utf8Bytes(`deletions until ${offset}`))
+}

@@ -1,0 +1,293 @@
+// The blocks that one storage worker reads: those its shards have cut, and those that other programs left in the data directory. `reload` notices blocks that
+// appear in the directory or disappear from it. The head's samples become blocks in head-cuts.ts, and blocks are merged in block-compaction.ts.
+import type { Logger } from '../../../src/base/logger.ts'
+import type { MetricFamily } from '../../../src/base/metrics.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { utf8Text } from '../../../src/base/bytes.ts'
+import type { Labels } from '../../../src/model/labels.ts'
+import type { CompiledMatcher } from '../../../src/model/matching.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import { blockNames, deleteBlock } from '../../../src/tsdb/block/directory.ts'
+import { encodeMeta, readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { PageCache } from '../../../src/tsdb/block/pages.ts'
+import { BlockReader } from '../../../src/tsdb/block/reader.ts'
+import { repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
+import type { ReadViews } from '../../../src/tsdb/head/read-view.ts'
+import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
+import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { byRank, byStart, cutUntil, isForeign, shardOf } from './block-owners.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import { ForeignBlocks, partsOfShards, type BlockPart } from './foreign-blocks.ts'
+import type { WorkerSetup } from '../shared/worker-protocol.ts'
+import type { Shard } from './shard.ts'
+import { linkBlocks } from '../shared/shard-files.ts'
+
+const pageCacheBytes = 64 << 20
+const damagedPrefix = 'damaged-'
+
+export type WorkerBlocksParts = Readonly<{
+  disk: Disk
+  views: ReadViews
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker'>
+  log: Logger
+  metrics: BlockMetrics
+  shards: ReadonlyMap<number, Shard>
+  /** Called when a block was added or removed. */
+  onChange: () => void
+}>
+
+export class WorkerBlocks {
+  readonly #disk: Disk
+  readonly #views: ReadViews
+  readonly #setup: WorkerBlocksParts['setup']
+  readonly #log: Logger
+  readonly #metrics: BlockMetrics
+  readonly #shards: ReadonlyMap<number, Shard>
+  readonly #onChange: () => void
+  readonly #cache = new PageCache(pageCacheBytes)
+  readonly #blocks = new Map<string, BlockReader>()
+  readonly #foreign: ForeignBlocks
+  #parts: readonly BlockPart[] | null = null
+  /** Blocks that could not be opened, with the error, so that it is logged only once. */
+  readonly #broken = new Map<string, string>()
+  /** Called before a block is closed. */
+  beforeForgetting: (block: BlockReader) => void = () => {}
+
+  constructor({ disk, views, setup, log, metrics, shards, onChange }: WorkerBlocksParts) {
+    this.#disk = disk
+    this.#views = views
+    this.#setup = setup
+    this.#log = log
+    this.#metrics = metrics
+    this.#shards = shards
+    this.#onChange = onChange
+    this.#foreign = new ForeignBlocks({
+      disk,
+      cache: this.#cache,
+      directory: setup.dataDirectory,
+      log,
+      beforeClosing: () => views.beforeRemoval(),
+    })
+  }
+
+  close(): void {
+    this.#views.beforeRemoval()
+    for (const block of this.#blocks.values()) block.close()
+    this.#blocks.clear()
+    this.#foreign.close()
+    this.#changed()
+  }
+
+  get(ulid: string): BlockReader | undefined {
+    return this.#blocks.get(ulid)
+  }
+
+  /** Blocks that a shard has cut; for the first shard, also those of other programs. */
+  *of(shard: number): Generator<BlockReader> {
+    for (const block of this.#blocks.values()) if (shardOf(block.meta) === shard) yield block
+  }
+
+  /** The blocks that this worker looks after, oldest first. */
+  inOrder(): BlockReader[] {
+    return [...this.#blocks.values()].sort(byStart)
+  }
+
+  /** All blocks, with those of other programs that another worker looks after. */
+  all(): BlockReader[] {
+    return [...this.#blocks.values(), ...this.#foreign.blocks()]
+  }
+
+  /** The blocks in the order in which queries merge them. @param shards 1 for each shard that is read; null: all. */
+  parts(shards: Uint8Array | null = null): readonly SeriesPart[] {
+    this.#parts ??= this.all()
+      .sort(byRank)
+      .map((block): BlockPart => ({
+        shard: isForeign(block.meta) ? null : shardOf(block.meta),
+        block,
+        minTime: block.meta.minTime,
+        maxTime: block.meta.maxTime - 1,
+        select: (matchers, startMs, endMs) => block.selectCompiled(matchers, startMs, endMs),
+      }))
+    const { shardsTotal } = this.#setup
+    if (shards === null && this.#shards.size === shardsTotal) return this.#parts
+    const isMeant = (shard: number): boolean => this.#shards.has(shard) && (shards === null || shards[shard] === 1)
+    return partsOfShards(this.#parts, shardsTotal, isMeant)
+  }
+
+  /** Hides deleted samples in blocks of other programs until the worker that looks after these has written the tombstones. */
+  hide(deletions: readonly BatchDeletion[]): void {
+    this.#foreign.hide(deletions)
+  }
+
+  /** Hard-links the files of a shard's blocks, and of blocks with series of all shards. Returns them with their sizes. */
+  linkTo(shard: number, directory: string): CopiedFile[] {
+    const others = this.all().filter(({ meta }) => isForeign(meta))
+    return linkBlocks(this.#disk, new Set([...this.of(shard), ...others]), directory)
+  }
+
+  /** Gives up the blocks of a shard, and removes their files unless `keepsFiles`. */
+  abandon(shard: number, keepsFiles: boolean): void {
+    for (const block of this.of(shard)) {
+      // blocks of other programs have series of other shards, too
+      if (keepsFiles || isForeign(block.meta)) this.#forget(block)
+      else this.remove(block)
+    }
+  }
+
+  #changed(): void {
+    this.#parts = null
+    this.#onChange()
+  }
+
+  /** Whether any block has samples in the closed range. */
+  overlap(startMs: number, endMs: number): boolean {
+    return this.parts().some((part) => part.minTime <= endMs && part.maxTime >= startMs)
+  }
+
+  /** End of the newest window that is already a block of this shard: for a shard whose own state is lost. */
+  cutUntil(shard: number): number {
+    return cutUntil(this.#blocks.values(), shard)
+  }
+
+  /** Whether the block is served, or another one that was created from it. A damaged one is renamed, because the head still has its samples. */
+  isPresent(ulid: string): boolean {
+    for (const { meta } of this.#blocks.values()) if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
+    const path = `${this.#setup.dataDirectory}/${ulid}`
+    if (!this.#disk.exists(path)) return false
+    this.add(ulid)
+    if (this.#blocks.has(ulid)) return true
+    this.#disk.remove(`${this.#setup.dataDirectory}/${damagedPrefix}${ulid}`)
+    this.#disk.rename(path, `${this.#setup.dataDirectory}/${damagedPrefix}${ulid}`)
+    this.#log.error({ block: ulid }, 'a damaged block is renamed, and written again from the head')
+    return false
+  }
+
+  /** Deletes blocks that retention does not keep. */
+  drop(ulids: readonly string[], reason: 'time' | 'size'): void {
+    for (const ulid of ulids) {
+      const block = this.#blocks.get(ulid)
+      if (block === undefined) continue
+      this.remove(block)
+      if (reason === 'time') this.#metrics.timeRetentions++
+      else this.#metrics.sizeRetentions++
+    }
+  }
+
+  /** Stops serving a block and deletes its files. */
+  remove(block: BlockReader): void {
+    const { ulid } = block.meta
+    this.#forget(block)
+    try {
+      deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+      this.#log.info({ block: ulid }, 'Deleting obsolete block')
+    } catch (thrown) {
+      this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot delete a block: it is tried again')
+    }
+  }
+
+  /** Stops serving a block. */
+  #forget(block: BlockReader): void {
+    this.beforeForgetting(block)
+    this.#views.beforeRemoval()
+    block.close()
+    this.#blocks.delete(block.meta.ulid)
+    this.#changed()
+  }
+
+  labelNames(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Iterable<string> {
+    return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelNames(matchers))
+  }
+
+  labelValues(name: string, selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Iterable<string> {
+    return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelValues(name, matchers))
+  }
+
+  series(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Labels[] {
+    return this.#collect(startMs, endMs, selectors, (block, matchers) => {
+      const set = block.selectCompiled(matchers, startMs, endMs)
+      return Array.from({ length: set.length }, (_, i) => set.labels(i))
+    })
+  }
+
+  #collect<T>(
+    startMs: number,
+    endMs: number,
+    selectors: readonly (readonly CompiledMatcher[])[],
+    each: (block: BlockReader, matchers: readonly CompiledMatcher[]) => readonly T[],
+  ): T[] {
+    const out: T[] = []
+    for (const block of this.#blocks.values()) {
+      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime) continue
+      for (const matchers of selectors.length === 0 ? [[]] : selectors) for (const found of each(block, matchers)) out.push(found)
+    }
+    return out
+  }
+
+  /** meta.json of every block, oldest first. */
+  metas(): Readonly<Record<string, unknown>>[] {
+    return this.inOrder().map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
+  }
+
+  metrics(): MetricFamily[] {
+    let bytes = 0
+    for (const block of this.#blocks.values()) bytes += block.sizeBytes
+    return this.#metrics.families(this.#blocks.size, bytes)
+  }
+
+  /** Finds blocks that were added to the directory or removed from it, and the series of foreign blocks if this worker has got or lost a shard. */
+  reload(): void {
+    this.#metrics.reloads++
+    const present = new Set(blockNames(this.#disk, this.#setup.dataDirectory))
+    for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
+    for (const ulid of present) if (!this.#blocks.has(ulid)) this.add(ulid)
+    for (const ulid of this.#broken.keys()) if (!present.has(ulid)) this.#broken.delete(ulid)
+    // a crash may have left blocks beside the one they were compacted into
+    const parents = new Set([...this.#blocks.values()].flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
+    for (const block of this.#blocks.values()) {
+      if (parents.has(block.meta.ulid) || block.meta.compaction.deletable) this.remove(block)
+    }
+    for (const ulid of this.#broken.keys()) {
+      if (!parents.has(ulid)) continue
+      deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+      this.#broken.delete(ulid)
+    }
+    if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
+  }
+
+  /** Null for a block that cannot be read, except on the first worker, which looks after foreign blocks and reports the error. */
+  #metaOf(path: string): BlockMeta | null {
+    try {
+      return readMeta(this.#disk, path)
+    } catch (thrown) {
+      if (this.#setup.worker > 0) return null
+      if (!repairIndexVersion(this.#disk, path)) throw thrown
+      this.#log.warn({ path }, 'corrected the versions in a block of an old Prometheus')
+      return readMeta(this.#disk, path)
+    }
+  }
+
+  /** Opens a block. If it can't be read, it is ignored and logged; all others are served. */
+  add(ulid: string): void {
+    if (this.#blocks.has(ulid)) return
+    const path = `${this.#setup.dataDirectory}/${ulid}`
+    try {
+      const meta = this.#metaOf(path)
+      if (meta === null) return
+      if (!this.#shards.has(shardOf(meta))) {
+        if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
+        return
+      }
+      const block = BlockReader.open(this.#disk, this.#cache, path)
+      this.#blocks.set(ulid, block)
+      this.#changed()
+      this.#broken.delete(ulid)
+    } catch (thrown) {
+      const why = messageOf(thrown)
+      if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#disk.exists(path)) return
+      this.#metrics.reloadFailures++
+      if (this.#broken.get(ulid) !== why) this.#log.error({ block: ulid, err: why }, 'cannot open a block: it is left alone and not served')
+      this.#broken.set(ulid, why)
+    }
+  }
+}

@@ -1,0 +1,40 @@
+// Answers remote reads that accept chunks, which take a tenth of the memory of plain samples.
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { compareLabels } from '../../../src/model/labels.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
+import type { Steps } from '../../../src/promql/steps.ts'
+import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
+import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
+import type { Answer, RequestContext, WorkerState } from './state.ts'
+
+export function* chunksOf(
+  { head, blocks, early }: WorkerState,
+  { matchers, startMs, endMs, bytesMax }: ChunksRequest,
+  context: RequestContext,
+): Steps<Answer<readonly SeriesChunks[]>> {
+  const { shards } = context
+  const view = head.views.open()
+  try {
+    const source = mergedSource(head, () => [...blocks.parts(shards), ...early.parts(shards)], { view, shards })
+    const set = source.select({ matchers, startMs, endMs })
+    const out: SeriesChunks[] = []
+    const columns = new SampleColumns()
+    let bytes = 0
+    for (let i = 0; i < set.length; i++) {
+      if ((i & 31) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+      set.read(i, columns)
+      if (columns.length === 0) continue
+      // encodings with start times are not in the protocol
+      columns.startTimes = null
+      const chunks = encodeChunks(columns)
+      for (const chunk of chunks) bytes += chunk.bytes.length
+      if (bytesMax > 0 && bytes > bytesMax) throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
+      out.push({ labels: set.labels(i), chunks })
+      if ((i & 31) === 0 && context.pause(() => view.freeze())) yield
+    }
+    return { body: out.sort((a, b) => compareLabels(a.labels, b.labels)) }
+  } finally {
+    view.close()
+  }
+}

@@ -1,0 +1,90 @@
+// Records that their writers have kept because the log is away: queries see them until the log delivers them. They go into a temporary head, so that the
+// shard's own head stays the same on every node; queries merge series and samples that are in both (merged-source.ts).
+import { ByteWriter } from '../../../src/base/bytes.ts'
+import { growTo } from '../../../src/base/grow-column.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { nextCapacity } from '../../../src/tsdb/head/columns.ts'
+import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { Head, type HeadOptions } from '../../../src/tsdb/head/head.ts'
+import { headPart, type SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
+import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
+import type { EarlyRecord, RecordId } from '../shared/operations.ts'
+import { countsLength } from '../shared/counts.ts'
+import { Shard } from './shard.ts'
+
+const labels = new ByteWriter(1024)
+const columns = new BatchColumns()
+
+export class EarlyRecords {
+  readonly #disk: Disk
+  readonly #options: HeadOptions
+  /** By shard: its temporary head, which is dropped as a whole. */
+  readonly #shards = new Map<number, Shard>()
+
+  constructor(disk: Disk, options: HeadOptions) {
+    this.#disk = disk
+    this.#options = options
+  }
+
+  /** Whether queries see a record. */
+  has(main: Shard, { publisher, sequence }: RecordId): boolean {
+    return main.hasPassed(publisher, sequence) || this.#shards.get(main.id)?.hasPassed(publisher, sequence) === true
+  }
+
+  /** @param main the shard that follows the log: it knows the series that were announced before. */
+  apply(main: Shard, { publisher, sequence, bytes }: EarlyRecord): void {
+    if (main.hasPassed(publisher, sequence)) return
+    let early = this.#shards.get(main.id)
+    if (early === undefined) {
+      // all chunks stay in memory, because this head only exists while the log is away
+      const head = new Head(new ChunkStore(this.#disk, () => '', Infinity), this.#options)
+      // logs nothing: an early record may have got lost with the series it announced, and the log will deliver both
+      this.#shards.set(main.id, (early = new Shard(main.id, head, new ExemplarRing(0), silentLogger)))
+    }
+    this.#announce(main, early, publisher, bytes)
+    early.apply(early.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
+  }
+
+  /** Announces those series of a record to the temporary head that the log has announced only to the main one. */
+  #announce(main: Shard, early: Shard, publisher: number, bytes: Uint8Array): void {
+    const known = main.publishers.get(publisher)
+    if (known === undefined) return
+    let own = early.publishers.get(publisher)
+    if (own === undefined) early.publishers.set(publisher, (own = { refs: new Uint32Array(known.refs.length), lastSequence: 0 }))
+    const { refs, length, histograms } = decodeWriteBatch(bytes, columns)
+    const enter = (ref: number): void => {
+      const entry = known.refs[ref] ?? 0
+      if (entry === 0 || (own.refs[ref] ?? 0) !== 0) return
+      if (ref >= own.refs.length) own.refs = growTo(own.refs, nextCapacity(own.refs.length, ref + 1))
+      labels.length = 0
+      main.head.writeLabels(entry - 1, labels)
+      const series = early.head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
+      early.head.holders[series]!++
+      own.refs[ref] = series + 1
+    }
+    for (let i = 0; i < length; i++) enter(refs[i]!)
+    for (const { ref } of histograms) enter(ref)
+  }
+
+  /** Drops the temporary head once the log has delivered all its records. */
+  applied(main: Shard): void {
+    const early = this.#shards.get(main.id)
+    if (early === undefined) return
+    for (const [publisher, { lastSequence }] of early.publishers) if (!main.hasPassed(publisher, lastSequence)) return
+    this.#shards.delete(main.id)
+  }
+
+  forget(shard: number): void {
+    this.#shards.delete(shard)
+  }
+
+  heads(): Head[] {
+    return Array.from(this.#shards.values(), ({ head }) => head)
+  }
+
+  parts(shards: Uint8Array | null): SeriesPart[] {
+    return Array.from(this.#shards, ([shard, { head }]) => (shards === null || shards[shard] === 1 ? [headPart(head)] : [])).flat()
+  }
+}

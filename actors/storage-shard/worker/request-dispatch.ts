@@ -1,0 +1,127 @@
+// Answers the requests to a storage worker. Requests that arrive while another one runs wait, and one of them begins in each turn; a long request pauses for them, and for
+// records (tasks.ts).
+import { PromhiveError } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import type { WorkerPorts, Answer, RequestContext, RequestHandler } from './state.ts'
+import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protocol.ts'
+import { closeWorker } from '../shared/operations.ts'
+import type { workerRequests } from './requests.ts'
+import { WorkerTasks } from './tasks.ts'
+
+export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
+
+export type AnsweringParts = Readonly<{
+  handlers: ReturnType<typeof workerRequests>
+  setup: WorkerSetup
+  ports: WorkerPorts
+  log: Logger
+  send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
+  /** Files of blocks that requests have found damaged. */
+  damagedFiles: Set<string>
+  /** Handles messages that have arrived during a request. Records are applied immediately, other requests are added here. */
+  takeMessages: () => void
+  /** Closes the worker synchronously. */
+  close: () => void
+}>
+
+export class Answering {
+  readonly #parts: AnsweringParts
+  readonly #nextTurn: (task: () => void) => void
+  readonly #waiting: WorkerRequest[] = []
+  readonly tasks: WorkerTasks
+  readonly #cancelFlags: Int32Array
+  readonly #handlers: Readonly<Record<string, RequestHandler<unknown, unknown> | undefined>>
+
+  constructor(parts: AnsweringParts) {
+    const { setup, ports } = parts
+    this.#parts = parts
+    this.#handlers = parts.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
+    this.#nextTurn = ports.nextTurn ?? ((task) => void ports.clock.after(0, task))
+    this.#cancelFlags = new Int32Array(setup.cancelFlags)
+    this.tasks = new WorkerTasks(ports.clock, setup.sliceMs, this.#nextTurn, () => {
+      // the request that closes the worker waits until no other one runs
+      if (this.#waiting.length === 0 || this.#waiting[0]!.op === closeWorker.name) return false
+      this.#begin(this.#waiting.shift()!)
+      return true
+    })
+  }
+
+  /** @param isBusy whether another request runs, further up the call stack. */
+  take(request: WorkerRequest, isBusy: boolean): void {
+    if (!isBusy && this.#waiting.length === 0) return this.#begin(request)
+    if (this.#waiting.push(request) === 1) this.#nextTurn(this.#beginNext)
+  }
+
+  readonly #beginNext = (): void => {
+    const request = this.#waiting.shift()
+    if (request !== undefined) this.#begin(request)
+    if (this.#waiting.length > 0) this.#nextTurn(this.#beginNext)
+  }
+
+  /** Answers synchronously if the request allows this. */
+  #begin(request: WorkerRequest): void {
+    const { send, close } = this.#parts
+    if (request.op === closeWorker.name) {
+      close()
+      send({ kind: 'answer', id: request.id, body: null })
+      return
+    }
+    const context = this.#context(request)
+    const done = ({ body, transfer }: Answer): void => send({ kind: 'answer', id: request.id, body }, transfer)
+    const failed = (thrown: unknown): void => this.#fail(request, thrown)
+    try {
+      const handler = this.#handlers[request.op]
+      if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
+      const given = handler(request.body, context)
+      if ('next' in given) this.tasks.run<Answer>(given, context.cancelled, done, failed)
+      else if (given instanceof Promise) given.then(done).catch(failed)
+      else done(given)
+    } catch (thrown) {
+      failed(thrown)
+    }
+  }
+
+  #context({ shards, slot }: WorkerRequest): RequestContext {
+    const { setup, ports, takeMessages } = this.#parts
+    const { tasks } = this
+    const flags = this.#cancelFlags
+    return {
+      shards: shards === null ? null : shardMask(shards, setup.shardsTotal),
+      cancelled: () => Atomics.load(flags, slot) !== 0,
+      monotonicMs: () => ports.clock.monotonicMs(),
+      pause(freeze) {
+        if (!tasks.isSliceOver()) return false
+        freeze()
+        takeMessages()
+        tasks.serveOthers()
+        return true
+      },
+    }
+  }
+
+  #fail({ id, op }: WorkerRequest, thrown: unknown): void {
+    const { log, send } = this.#parts
+    if (thrown instanceof PromhiveError) {
+      if (thrown.code === 'STORAGE_CORRUPT') this.#tellDamage(thrown)
+      send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: {} })
+      return
+    }
+    const error = thrown instanceof Error ? thrown : new Error(String(thrown))
+    log.error({ op, err: error.stack }, 'a request to a storage worker failed')
+    send({ kind: 'failure', id, code: 'INTERNAL', message: error.message, detail: {} })
+  }
+
+  #tellDamage({ message, detail }: PromhiveError): void {
+    const { damagedFiles, log } = this.#parts
+    const file = String(detail['file'])
+    if (damagedFiles.has(file)) return
+    damagedFiles.add(file)
+    log.error({ file, err: message }, 'a file of a block is damaged: requests that read it fail, the others are answered')
+  }
+}
+
+function shardMask(shards: readonly number[], total: number): Uint8Array {
+  const mask = new Uint8Array(total)
+  for (const shard of shards) mask[shard] = 1
+  return mask
+}

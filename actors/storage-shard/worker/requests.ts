@@ -1,0 +1,353 @@
+// How a storage worker answers requests (../shared/operations.ts). A handler that is a function sees one consistent state, because records are applied between
+// requests; one that is a generator pauses while records are applied, and reads through a view.
+import { smallest } from '../../../src/base/extremes.ts'
+import type { Handlers, RequestContext, WorkerState } from './state.ts'
+import { compareLabels, compareText, labelsKey, type Labels } from '../../../src/model/labels.ts'
+import { packLabels } from '../../../src/model/packed-labels.ts'
+import { compileMatchers, type CompiledMatcher } from '../../../src/model/matching.ts'
+import { SampleColumns, type SeriesSource } from '../../../src/model/samples.ts'
+import type { Histogram } from '../../../src/model/histogram.ts'
+import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
+import { appendAll } from '../../../src/base/append-all.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { cardinality } from '../../../src/tsdb/head/cardinality.ts'
+import { labelNames, labelValues, seriesLabels, writeSeriesJson } from '../../../src/tsdb/head/metadata.ts'
+import type { Head } from '../../../src/tsdb/head/head.ts'
+import { selectSeries } from '../../../src/tsdb/head/select.ts'
+import { endedSeries, openChunks, staleSeries } from '../../../src/tsdb/head/series-counts.ts'
+import { writeLabelSets } from '../shared/label-sets-json.ts'
+import { chunksOf } from './chunks.ts'
+import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { WrittenAnswer } from './written-response.ts'
+import type { WorkerStatus, MaintainAnswer } from '../shared/worker-protocol.ts'
+import { announcedSeries } from './announced-series.ts'
+import type { Shard } from './shard.ts'
+import { linkShardFiles } from '../shared/shard-files.ts'
+import type {
+  Holds,
+  LatestAnswer,
+  ListAnswer,
+  Operations,
+  RangeRequest,
+  SamplesRequest,
+  SelectRequest,
+  SeriesColumns,
+  SeriesWithExemplars,
+} from '../shared/operations.ts'
+import type { LastSamples } from '../../../src/rules/querying.ts'
+import { queryRequests, type QueryOperation } from '../../query/worker-query.ts'
+
+export function workerRequests(state: WorkerState): Handlers {
+  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state) }
+}
+
+type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
+
+function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
+  const { head, blocks, early, pages } = state
+  const source = ({ shards }: RequestContext): SeriesSource =>
+    mergedSource(head, () => [...blocks.parts(shards), ...early.parts(shards)], { shards })
+  const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
+  const names = (request: SelectRequest): string[] => {
+    const found = labelNames(head, compiled(request), request.startMs, request.endMs)
+    for (const one of early.heads()) {
+      for (const name of labelNames(one, compiled(request), request.startMs, request.endMs)) found.add(name)
+    }
+    for (const name of blocks.labelNames(compiled(request), request.startMs, request.endMs)) found.add(name)
+    return [...found].sort(compareText)
+  }
+  const values = (request: SelectRequest & { name: string }): string[] => {
+    const found = labelValues(head, request.name, compiled(request), request.startMs, request.endMs)
+    for (const one of early.heads()) {
+      for (const value of labelValues(one, request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
+    }
+    for (const value of blocks.labelValues(request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
+    return [...found].sort(compareText)
+  }
+  const series = (request: SelectRequest): Labels[] => {
+    let found = seriesLabels(head, compiled(request), request.startMs, request.endMs)
+    const elsewhere = early.heads().flatMap((one) => seriesLabels(one, compiled(request), request.startMs, request.endMs))
+    appendAll(elsewhere, blocks.series(compiled(request), request.startMs, request.endMs))
+    if (elsewhere.length > 0) found = [...new Map([...found, ...elsewhere].map((labels) => [labelsKey(labels), labels])).values()]
+    return found.sort(compareLabels)
+  }
+  return {
+    // the asker merges equal names and values of several nodes, so these answers need not be limited to some shards
+    labelNames: (request) => ({ body: cut(names(request), request.limit) }),
+    labelValues: (request) => ({ body: cut(values(request), request.limit) }),
+    series: (request) => ({ body: packLabels(cut(series(request), request.limit)) }),
+    listed: (request) => {
+      const { kind, limit } = request
+      const written = new WrittenAnswer(pages)
+      const { out } = written
+      let truncated: boolean
+      try {
+        if (kind !== 'series') {
+          const list = kind === 'labelNames' ? names(request) : values(request)
+          truncated = limit > 0 && list.length > limit
+          out.strings(truncated ? list.slice(0, limit) : list)
+        } else if (blocks.overlap(request.startMs, request.endMs)) truncated = writeLabelSets(series(request), limit, out)
+        else truncated = writeSeriesJson(head, compiled(request), request, out)
+      } catch (thrown) {
+        written.drop()
+        throw thrown
+      }
+      const { data, transfer } = written.finish()
+      const holds = kind === 'series' || request.matchers.length > 0 ? null : holdsFor(state, request)
+      return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListAnswer, transfer }
+    },
+    latest: (request, context) => ({ body: latest(source(context), request) }),
+    lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
+    samples: (request, context) => ({ body: samples(source(context), request, context) }),
+    chunks: (request, context) => chunksOf(state, request, context),
+    exemplars: (request, { shards }) => ({ body: exemplars(state, request, shards) }),
+  }
+}
+
+function cut<T>(list: T[], limit: number): T[] {
+  return limit > 0 && list.length > limit + 1 ? list.slice(0, limit + 1) : list
+}
+
+/** Labels without selectors depend on which parts of the data a range meets: the head, which only grows to its end, and blocks. */
+function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
+  if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
+  const stamp = Atomics.load(new Int32Array(setup.labelStamps), setup.worker)
+  let startAfter = -Infinity
+  let startUntil = head.maxTime
+  let endFrom = head.minTime
+  let endBefore = Infinity
+  for (const { minTime, maxTime } of blocks.parts()) {
+    if (maxTime < startMs) startAfter = Math.max(startAfter, maxTime)
+    else startUntil = Math.min(startUntil, maxTime)
+    if (minTime <= endMs) endFrom = Math.max(endFrom, minTime)
+    else endBefore = Math.min(endBefore, minTime)
+  }
+  return { stamp, startAfter, startUntil, endFrom, endBefore }
+}
+
+/** The newest sample of every series in the range, unless the series has ended. */
+function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectRequest): LatestAnswer {
+  const labels: Labels[] = []
+  const times: number[] = []
+  const values: number[] = []
+  const histograms: (Histogram | null)[] = []
+  const seen = new Set<string>()
+  const columns = new SampleColumns()
+  for (const selector of matchers) {
+    const set = source.select({ matchers: selector, startMs, endMs })
+    for (let i = 0; i < set.length; i++) {
+      set.read(i, columns)
+      const last = columns.length - 1
+      if (last < 0 || isStaleAt(columns.bits, last)) continue
+      const own = set.labels(i)
+      const key = labelsKey(own)
+      if (seen.has(key)) continue
+      const histogram = columns.histograms?.[last] ?? null
+      if (histogram !== null && isStale(histogram.sum)) continue
+      seen.add(key)
+      labels.push(own)
+      times.push(columns.times[last]!)
+      values.push(columns.values[last]!)
+      histograms.push(histogram)
+    }
+  }
+  return {
+    labels,
+    times: Float64Array.from(times),
+    values: Float64Array.from(values),
+    histograms: histograms.some((histogram) => histogram !== null) ? histograms : null,
+  }
+}
+
+/** The newest float of every series in the range, even if it is a stale marker. */
+function lastFloats(source: SeriesSource, { matchers, startMs, endMs }: RangeRequest): LastSamples {
+  const set = source.select({ matchers, startMs, endMs })
+  const labels: Labels[] = []
+  const times: number[] = []
+  const values: number[] = []
+  const columns = new SampleColumns()
+  for (let i = 0; i < set.length; i++) {
+    set.read(i, columns)
+    let last = columns.length - 1
+    while (last >= 0 && columns.histograms !== null && columns.histograms[last] !== null) last--
+    if (last < 0) continue
+    labels.push(set.labels(i))
+    times.push(columns.times[last]!)
+    values.push(isStaleAt(columns.bits, last) ? staleNaN : columns.values[last]!)
+  }
+  return { labels, times: Float64Array.from(times), values: Float64Array.from(values) }
+}
+
+function samples(source: SeriesSource, { matchers, startMs, endMs, samplesMax }: SamplesRequest, context: RequestContext): SeriesColumns[] {
+  const set = source.select({ matchers, startMs, endMs })
+  const out: SeriesColumns[] = []
+  const columns = new SampleColumns()
+  let total = 0
+  for (let i = 0; i < set.length; i++) {
+    if ((i & 255) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+    set.read(i, columns)
+    if (columns.length === 0) continue
+    total += columns.length
+    if (total > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
+    out.push({
+      labels: set.labels(i),
+      times: columns.times.slice(0, columns.length),
+      values: new Float64Array(columns.bits.slice(0, columns.length * 2).buffer),
+      histograms: columns.histograms,
+    })
+  }
+  return out.sort((a, b) => compareLabels(a.labels, b.labels))
+}
+
+function exemplars(
+  { head, exemplars: ring }: WorkerState,
+  { matchers, startMs, endMs }: SelectRequest,
+  shards: Uint8Array | null,
+): SeriesWithExemplars[] {
+  const wanted = new Set<number>()
+  for (const selector of matchers) for (const series of selectSeries(head, compileMatchers(selector), shards)) wanted.add(series)
+  return Array.from(ring.select(wanted, startMs, endMs), ([series, list]) => ({ seriesLabels: head.labels(series), exemplars: list })).sort(
+    (a, b) => compareLabels(a.seriesLabels, b.seriesLabels),
+  )
+}
+
+type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation>
+
+function adminRequests(state: WorkerState): Handlers<AdminOperation> {
+  const { head, blocks, cuts, compaction, deletions, shards } = state
+  const done = { body: null }
+  return {
+    status: (_, context) => ({ body: { ...status(state), ...(context.shards !== null && sizeOf(head, context.shards)) } }),
+    cardinality: (question, context) => ({ body: cardinality(head, question, context.shards) }),
+    lacking: (_, context) => ({
+      body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
+        ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),
+      ),
+    }),
+    blocks: () => ({ body: blocks.metas() }),
+    resizeExemplars: ({ capacity }) => (state.exemplars.resize(capacity), done),
+    setBlockOptions: (options) => {
+      cuts.setOptions(options)
+      compaction.options = options
+      return done
+    },
+    snapshotTo: async ({ directory, skipHead }) => {
+      await cuts.snapshotTo(directory, skipHead ? [] : [...shards.values()])
+      return done
+    },
+    showEarly: ({ shard, after, records }) => {
+      const main = shards.get(shard)
+      if (main === undefined || !after.every((id) => state.early.has(main, id))) return { body: false }
+      for (const record of records) state.early.apply(main, record)
+      return { body: true }
+    },
+    linkShard: ({ shard, directory }) => ({
+      body: [...linkShardFiles(state.ports.disk, state.setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)],
+    }),
+    since({ shard, offset }) {
+      const { maxTime, cutUntil, minTime } = shards.get(shard)!
+      const fromMs = shards.get(shard)!.oldestSince(offset)
+      const firstMs = Math.min(minTime, smallest(blocks.parts(null).map((part) => part.minTime)))
+      return { body: { fromMs: fromMs === -Infinity ? firstMs : fromMs, toMs: maxTime === -Infinity ? cutUntil : maxTime } }
+    },
+    save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
+    announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
+    maintain: () => {
+      state.pages.trim()
+      state.head.trim()
+      blocks.reload()
+      for (const shard of shards.keys()) deletions.retry(shard)
+      compaction.start()
+      const answer: MaintainAnswer = {
+        blocks: blocks.inOrder().map(({ meta, sizeBytes }) => ({ meta, sizeBytes })),
+        heads: Array.from(shards.values(), (shard) => ({ shard: shard.id, fromMs: uncutFromMs(shard), newestMs: shard.maxTime })),
+        headBytes: head.chunks.chunkBytes,
+        series: head.live,
+        staleSeries: endedSeries(head),
+        cutIsNear: [...shards.values()].some((shard) => shard.cutIsNear),
+      }
+      return { body: answer }
+    },
+    writeWholeBlocks: ({ directory, plan }) => {
+      compaction.startWholeBlocks(directory, plan)
+      return done
+    },
+    writeHeads: async ({ directory, shards: asked }) => ({
+      body: await cuts.writeHeads(
+        directory,
+        [...shards.values()].filter(({ id }) => asked.includes(id)),
+      ),
+    }),
+    writeWindow: async (question, { shards: asked }) => {
+      const ofWindow = [...shards.values()].filter(({ id }) => asked === null || asked[id] === 1)
+      return { body: await cuts.writeWindow(question, ofWindow) }
+    },
+    dropBlocks: ({ beyondTime, beyondSize }) => {
+      blocks.drop(beyondTime, 'time')
+      blocks.drop(beyondSize, 'size')
+      return done
+    },
+    cleanTombstones: async () => {
+      await compaction.cleanTombstones()
+      return done
+    },
+  }
+}
+
+/**
+ * Start of the oldest window with samples in the head. Late samples are written to blocks after the others of their window. They count for one window at
+ * most, so that a backfill of old samples does not stop all uploads.
+ */
+function uncutFromMs({ id, head, minTime, windowStart }: Shard): number {
+  if (minTime === Infinity) return Infinity
+  return head.outOfOrder.oldestTime(id) < windowStart ? windowStart - head.options.chunkRangeMs : windowStart
+}
+
+/** Number of series and chunks of some shards: other nodes report those of the others. */
+function sizeOf(head: Head, shards: Uint8Array): Pick<WorkerStatus, 'series' | 'chunks'> {
+  const members = selectSeries(head, [], shards)
+  let chunks = 0
+  for (const series of members) {
+    if (head.openFrom(series) < Infinity) chunks++
+    for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) chunks++
+  }
+  return { series: members.length, chunks }
+}
+
+function status(state: WorkerState): WorkerStatus {
+  const { head, exemplars: ring, shards, blocks } = state
+  const totals: number[] = []
+  let histogramsAppended = 0
+  for (const shard of shards.values()) {
+    shard.totals.forEach((value, i) => (totals[i] = (totals[i] ?? 0) + value))
+    histogramsAppended += shard.histogramsAppended
+  }
+  return {
+    series: head.live,
+    seriesCreated: head.seriesCreated,
+    seriesRemoved: head.seriesRemoved,
+    staleSeries: staleSeries(head),
+    histogramSeries: head.histogramSeries,
+    histogramBuckets: head.histogramBuckets,
+    chunks: head.chunks.live + openChunks(head),
+    chunksCreated: head.chunksCreated,
+    chunksRemoved: head.chunksRemoved,
+    minTime: smallest(Array.from(shards.values(), (shard) => shard.minTime)),
+    blocksFromMs: smallest(blocks.parts().map((part) => part.minTime)),
+    maxTime: head.maxTime,
+    totals,
+    histogramsAppended,
+    headMemory: head.memory,
+    chunkBytes: head.chunks.chunkBytes,
+    labelPairs: head.pairs.size,
+    exemplars: ring.size,
+    exemplarSeries: ring.series,
+    exemplarsAppended: ring.appended,
+    exemplarsOutOfOrder: ring.outOfOrder,
+    exemplarCapacity: ring.capacity,
+    exemplarsFromMs: ring.oldestMs,
+    applied: Array.from(shards, ([shard, { applied }]) => ({ shard, applied })),
+    filesDamaged: state.deletions.filesDamaged + state.damagedFiles.size,
+    families: [...blocks.metrics(), ...state.families()],
+  }
+}

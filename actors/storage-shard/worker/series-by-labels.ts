@@ -1,0 +1,76 @@
+// The order of series in a block. Texts are compared only once for each pair of a name and a value. Series are then compared by the ranks of their pairs.
+import { growTo } from '../../../src/base/grow-column.ts'
+import { sortSteps, type Steps } from '../../../src/base/steps.ts'
+import { compareText } from '../../../src/model/labels.ts'
+import type { Shard } from './shard.ts'
+
+const seriesPerStep = 4096
+
+/** The series of some shards of a worker, sorted by labels. Series that are created in the meantime are not needed, because they have no samples in a passed window. */
+export function* seriesByLabels(shards: readonly Shard[]): Steps<number[]> {
+  const [first] = shards
+  if (first === undefined) return []
+  const { head } = first
+  const members: number[] = []
+  for (const shard of shards) {
+    for (const series of shard.members()) members.push(series)
+    yield
+  }
+  const lists = new PairLists()
+  for (let i = 0; i < members.length; i++) {
+    lists.add(members[i]!, head.pairsOf(members[i]!))
+    if (i % seriesPerStep === 0) yield
+  }
+  const { pairs } = head
+  yield* sortSteps(lists.used, (a, b) => compareText(pairs.name(a), pairs.name(b)) || compareText(pairs.value(a), pairs.value(b)))
+  lists.rank()
+  yield
+  yield* sortSteps(members, (a, b) => lists.compare(a, b))
+  return members
+}
+
+/** The label pairs of series, as numbers. */
+class PairLists {
+  /** All pairs that occur. To be sorted before `rank`. */
+  readonly used: number[] = []
+  /** By series: where its list begins. */
+  #starts = new Uint32Array(256)
+  /** Lists of pairs + 1, each with a 0 behind it. */
+  #lists = new Uint32Array(4096)
+  #length = 0
+  /** By pair + 1: 1 if it occurs; later its rank + 1. */
+  #ranks = new Uint32Array(256)
+
+  add(series: number, pairs: Uint32Array): void {
+    if (series >= this.#starts.length) this.#starts = growTo(this.#starts, series * 2)
+    if (this.#length + pairs.length >= this.#lists.length) this.#lists = growTo(this.#lists, (this.#length + pairs.length) * 2)
+    this.#starts[series] = this.#length
+    for (let i = 0; i < pairs.length; i++) {
+      const next = pairs[i]! + 1
+      if (next >= this.#ranks.length) this.#ranks = growTo(this.#ranks, next * 2)
+      if (this.#ranks[next] === 0) {
+        this.#ranks[next] = 1
+        this.used.push(next - 1)
+      }
+      this.#lists[this.#length++] = next
+    }
+    this.#length++
+  }
+
+  rank(): void {
+    const { used } = this
+    for (let i = 0; i < used.length; i++) this.#ranks[used[i]! + 1] = i + 1
+  }
+
+  /** Compares two series. A list that continues is greater than the end of another. */
+  compare(a: number, b: number): number {
+    const lists = this.#lists
+    let i = this.#starts[a]!
+    let j = this.#starts[b]!
+    while (lists[i] === lists[j] && lists[i] !== 0) {
+      i++
+      j++
+    }
+    return this.#ranks[lists[i]!]! - this.#ranks[lists[j]!]!
+  }
+}

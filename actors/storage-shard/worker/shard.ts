@@ -1,0 +1,553 @@
+// One storage shard, which applies the records of its log to the head. The result depends on the log alone: the same records give the same series, the same
+// refusals and the same blocks on every replica. The head is shared with the other shards of the worker, and knows the shard of each series.
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import type { Steps } from '../../../src/base/steps.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import type { Histogram } from '../../../src/model/histogram.ts'
+import { compileMatchers } from '../../../src/model/matching.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
+import { isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
+import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import { chunkTimeMax } from '../../../src/tsdb/chunks/xor-append.ts'
+import type { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { growTo } from '../../../src/base/grow-column.ts'
+import { nextCapacity } from '../../../src/tsdb/head/columns.ts'
+import { outcome, type Head } from '../../../src/tsdb/head/head.ts'
+import { readInOrder } from '../../../src/tsdb/head/read.ts'
+import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
+import { selectSeries } from '../../../src/tsdb/head/select.ts'
+import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
+import { BatchColumns, decodeWriteBatch, isClockCheck, wasKept } from '../../../protocols/bus/write-batch.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { Arrivals } from './arrivals.ts'
+import { counted, countsLength } from '../shared/counts.ts'
+import { publisherEpochs } from '../shared/publishers.ts'
+import { HistogramOrder } from '../shared/histogram-order.ts'
+import { refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../shared/refusals.ts'
+
+/** Staleness marker of a histogram series. */
+const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
+
+type LateSample = Readonly<{
+  series: number
+  time: number
+  given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
+}>
+
+/** Which times one record may have, worked out from the newest sample before it. Source: prometheus tsdb/head_append.go (headAppender). */
+type Bounds = Readonly<{
+  /** Samples older than this are late. */
+  minValidMs: number
+  /** Late ones older than this are refused; Infinity: all are. */
+  oldestMs: number
+  /** When the record was written, if the shard has later samples, from a clock that has been set back since; else Infinity. */
+  setBackToMs: number
+}>
+/** How far samples may be ahead of their record without a clock that was set back: they may be of another machine's clock. */
+const clocksApartMsMax = 10_000
+/** Up to this distance, samples after a clock was set back are stored as late ones. A shard that is further ahead rewinds. */
+const setBackMsMax = 86_400_000
+type Applying = Readonly<{ publisher: Publisher; batch: WriteBatch; bounds: Bounds; counts: Float64Array; refusals: number[] }>
+
+interface Publisher {
+  /** Ref → series + 1; 0 = not announced. */
+  refs: Uint32Array
+  lastSequence: number
+}
+
+/** The batch being applied: one for all shards of a thread, for applying is never interrupted. */
+const columns = new BatchColumns()
+const retiredPerStep = 16_384
+
+export class Shard {
+  readonly id: number
+  readonly head: Head
+  readonly publishers = new Map<number, Publisher>()
+  /** Offset of the last record applied. */
+  applied = 0
+  /** First offset of the shard's log: in a hive, a new log replaces a lost one. */
+  log = 1
+  #arrivals = new Arrivals()
+  /** Time of the oldest sample that was accepted from the record being applied. */
+  #oldestMs = Infinity
+  /** Newest sample, ms. */
+  maxTime = -Infinity
+  minTime = Infinity
+  /** End of the newest window that has been cut into a block: older samples are out of bounds. */
+  cutUntil = -Infinity
+  /** Offset of the record at which the shard last rewound; 0: never. Part of the names of blocks, because a window may be cut again afterwards. */
+  rewoundAt = 0
+  readonly totals = new Float64Array(countsLength)
+  histogramsAppended = 0
+  /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
+  deletions = 0
+  /** How often unused series were removed from the head, or chunks were moved. */
+  collections = 0
+  /** Called for every sample that is older than its series' newest one, with its distance from the newest sample of the head in ms. */
+  onLate: ((behindMs: number) => void) | null = null
+  /** Called with the deletions of a record, because they concern blocks as well. */
+  onDeletions: ((offset: number, deletions: readonly BatchDeletion[]) => void) | null = null
+  /** Called for records that request that stale series are written to blocks. */
+  onCutStaleSeries: ((offset: number) => void) | null = null
+  /** Called before the shard rewinds: cuts in progress must be cancelled. */
+  beforeRewind: (() => void) | null = null
+  /** Stale series that are being written to blocks. They are then dropped from the head, except for those that are announced again in the meantime. */
+  retiring: Set<number> | null = null
+  /** Offset of the last record that was not skipped. */
+  #lastRecord = 0
+  /** Whether records were skipped since the start: they may have announced refs. */
+  #hasSkipped = false
+  /** Whether a message has said since then that samples are dropped. */
+  #hasToldOfLack = false
+  /** Samples before this time may be missing here, although the log had them. Infinity: the next record that has not waited on a disk determines this time. */
+  lacksUntilMs = -Infinity
+  /** Records that could not be decoded. */
+  undecodable = 0
+  readonly #exemplars: ExemplarRing
+  readonly #log: Logger
+
+  constructor(id: number, head: Head, exemplars: ExemplarRing, log: Logger) {
+    this.id = id
+    this.head = head
+    this.#exemplars = exemplars
+    this.#log = log
+  }
+
+  /**
+   * Applies one record and adds the results of its samples to `counts` (see `counted`). Rejected samples are
+   * appended to `refusals`, see readRefusals; histograms are indexed after the floats. A record that is not a batch is counted and skipped.
+   */
+  apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
+    this.applied = offset
+    this.#lastRecord = offset
+    const publisher = this.#publisher(publisherId)
+    if (publisher === null || sequence <= publisher.lastSequence) return
+    publisher.lastSequence = sequence
+    let batch: WriteBatch
+    try {
+      batch = decodeWriteBatch(bytes, columns)
+      if (batch.announcements.bytes.length > 0) this.#announce(publisher, batch)
+    } catch (thrown) {
+      // the log's checksum was right, so this is a bug or a foreign writer. Every replica skips the record in the same way
+      this.undecodable++
+      this.#log.error({ shard: this.id, offset, bytes: bytes.length, err: messageOf(thrown) }, 'BUG: a record of the log is no write batch')
+      return
+    }
+    if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
+    this.#oldestMs = Infinity
+    if (this.lacksUntilMs === Infinity && !wasKept(bytes)) this.lacksUntilMs = batch.appendedMs
+    const before = counts.slice()
+    // one bound for the whole record: when a sender catches up, its newest samples of one series must not make its samples of the next one too old
+    const aheadMs = this.maxTime - batch.appendedMs
+    const bounds: Bounds = {
+      minValidMs: this.minValidMs,
+      oldestMs: batch.outOfOrderWindowMs > 0 ? this.maxTime - batch.outOfOrderWindowMs : Infinity,
+      setBackToMs: aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? batch.appendedMs : Infinity,
+    }
+    const applying: Applying = { publisher, batch, bounds, counts, refusals }
+    const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (place) => batch.histograms[place]!.ref)
+    this.#floats(applying, order)
+    order?.rest((place) => this.#histogram(applying, place))
+    for (const exemplar of batch.exemplars) {
+      const series = (publisher.refs[exemplar.ref] ?? 0) - 1
+      if (series >= 0 && !this.#exemplars.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
+    }
+    for (const deletion of batch.deletions) this.deleteSamples(deletion)
+    if (batch.deletions.length > 0) {
+      this.deletions += batch.deletions.length
+      this.onDeletions?.(offset, batch.deletions)
+    }
+    for (const ref of batch.released) this.#release(publisher, ref)
+    if (batch.cutStaleSeries) this.onCutStaleSeries?.(offset)
+    if (this.#oldestMs < Infinity) this.#arrivals.note(offset, this.#oldestMs)
+    for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
+    const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
+    if (unknown > 0 && !this.#hasToldOfLack) {
+      // writers announce their series again to a log that replaced a lost one, except writers that have ended
+      const mayLack = this.#hasSkipped || this.lacksUntilMs > -Infinity || this.log !== 1
+      this.#hasToldOfLack = mayLack
+      const why = mayLack
+        ? 'samples are dropped whose series were announced in records that are gone: their writers announce them again'
+        : 'BUG: samples of a ref that was not announced were dropped'
+      this.#log.error({ shard: this.id, offset, samples: unknown }, why)
+    }
+  }
+
+  /**
+   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All samples of the head become late samples, which
+   * the next cut writes to blocks, and the shard accepts any time again. No sample is lost, even if it is the record's time that is wrong.
+   */
+  #checkClock(offset: number, nowMs: number): void {
+    const aheadMs = Math.max(this.maxTime, this.cutUntil) - nowMs
+    if (aheadMs < setBackMsMax) return
+    this.beforeRewind?.()
+    const members = this.members()
+    for (const series of members) this.head.rewind(series, nowMs)
+    this.#exemplars.forget(new Set(members))
+    this.minTime = Infinity
+    this.maxTime = this.cutUntil = -Infinity
+    this.rewoundAt = offset
+    this.collections++
+    this.#log.warn(
+      { shard: this.id, aheadHours: Math.round(aheadMs / 3_600_000) },
+      'the newest sample is far ahead of the clock, so a clock is or was wrong: new samples are stored beside the existing ones',
+    )
+  }
+
+  /**
+   * Skips records that the log has lost. One lost record may have announced refs, whose samples are then refused; two may have given a ref to another series,
+   * so that no ref can be trusted until it is announced again.
+   */
+  skip(until: number): void {
+    this.applied = until
+    this.#hasSkipped = true
+    this.#hasToldOfLack = false
+    this.lacksUntilMs = Infinity
+    if (until - this.#lastRecord < 2) return
+    for (const publisher of this.publishers.values()) {
+      for (const entry of publisher.refs) if (entry > 0) this.head.holders[entry - 1]!--
+      publisher.refs = new Uint32Array(1024)
+    }
+  }
+
+  /** Follows a new log that replaces the one before. It begins at offset `first`, after all records that the shard has now. */
+  follow(first: number): void {
+    this.log = first
+    this.applied = first - 1
+    this.#lastRecord = first - 1
+  }
+
+  /** The time of the oldest sample after a record of the shard's log. */
+  oldestSince(offset: number): number {
+    return this.#arrivals.oldestSince(offset)
+  }
+
+  /** The log has lost applied records after `last`: new records get their offsets. */
+  regress(last: number): void {
+    this.applied = last
+    this.#lastRecord = last
+    // the publishers known here are from before this start, and the log has lost some of their records
+    this.skip(last)
+  }
+
+  /** Restores the shard from the state in a snapshot, whose series are in the head already. */
+  restore(state: ShardState): void {
+    this.applied = state.applied
+    this.#lastRecord = state.applied
+    this.log = state.log ?? 1
+    this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
+    this.#arrivals = new Arrivals(state.arrivals ?? { from: state.applied, offsets: [], oldestMs: [] })
+    this.minTime = state.minTime
+    this.maxTime = state.maxTime
+    this.cutUntil = state.cutUntil
+    this.rewoundAt = state.rewoundAt ?? 0
+    this.totals.set(state.totals)
+    for (const { id, lastSequence, refs } of state.publishers) this.publishers.set(id, { refs, lastSequence })
+    for (const { series, exemplar } of state.exemplars) this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs)
+  }
+
+  /** The state of the shard, as a snapshot keeps it. */
+  state(): Readonly<{ head: Head; state: ShardState }> {
+    const { id, applied, log, minTime, maxTime, cutUntil, head } = this
+    const arrivals = this.#arrivals.state()
+    const lacksUntilMs = this.lacksUntilMs === -Infinity ? {} : { lacksUntilMs: this.lacksUntilMs }
+    const exemplars = [...this.#exemplars.entries()].filter(({ series }) => head.shards[series] === id)
+    const publishers = Array.from(this.publishers, ([publisher, { refs, lastSequence }]) => ({ id: publisher, lastSequence, refs }))
+    return {
+      head,
+      state: {
+        shard: id,
+        applied,
+        log,
+        arrivals,
+        ...lacksUntilMs,
+        ...(this.rewoundAt > 0 && { rewoundAt: this.rewoundAt }),
+        minTime,
+        maxTime,
+        cutUntil,
+        totals: [...this.totals],
+        publishers,
+        exemplars,
+      },
+    }
+  }
+
+  /** The shard's series, by their numbers in the head. */
+  members(): number[] {
+    const { head, id } = this
+    const out: number[] = []
+    for (let series = 0; series < head.count; series++) if (head.alive[series] === 1 && head.shards[series] === id) out.push(series)
+    return out
+  }
+
+  /** Removes all series of the shard from the head, even those that publishers still use, because this node gives the shard up. */
+  abandon(): void {
+    const { head } = this
+    head.views.beforeRemoval()
+    head.outOfOrder.drop(head.outOfOrder.freeze(this.id))
+    const series = new Set(this.members())
+    for (const one of series) head.holders[one] = 0
+    head.removeSeries(series)
+    this.#exemplars.forget(series)
+  }
+
+  /** Series that have ended, that no publisher uses and that have no late samples. They are the same on every replica. */
+  endedSeries(): number[] {
+    return this.members().filter((series) => this.head.hasEnded(series))
+  }
+
+  /** Drops all samples before `endMs` from the head: they are in blocks now. */
+  *dropUntil(endMs: number): Steps {
+    this.cutUntil = Math.max(this.cutUntil, endMs)
+    yield* this.head.dropChunks(this.id, endMs)
+    this.#forget(this.head.removeUnused(this.id))
+  }
+
+  /** Drops the series in `retiring` from the head: they are in blocks now. */
+  *dropRetiring(): Steps {
+    const stale = [...this.retiring!]
+    for (let from = 0; from < stale.length; from += retiredPerStep) {
+      // series that were announced again are not in the set any more
+      const removed = new Set(stale.slice(from, from + retiredPerStep).filter((series) => this.retiring!.has(series)))
+      this.head.removeSeries(removed)
+      this.#forget(removed)
+      yield
+    }
+  }
+
+  #forget(removed: ReadonlySet<number>): void {
+    this.collections++
+    if (removed.size > 0) this.#exemplars.forget(removed)
+    // new series will get the numbers of the removed ones
+    for (const series of removed) this.retiring?.delete(series)
+    let oldest = Infinity
+    for (const series of this.members()) oldest = Math.min(oldest, this.head.oldestTime(series))
+    this.minTime = oldest
+  }
+
+  /** Start of the oldest window that is not cut yet. */
+  get windowStart(): number {
+    const range = this.head.options.chunkRangeMs
+    return Math.floor(this.minTime / range) * range
+  }
+
+  /** True once samples span one and a half windows, as in Prometheus: the oldest window can be cut. */
+  get windowPassed(): boolean {
+    return this.maxTime - this.minTime > this.head.options.chunkRangeMs * 1.5
+  }
+
+  /** Whether the oldest window can be cut within ten minutes, a twelfth of the usual window. */
+  get cutIsNear(): boolean {
+    const { chunkRangeMs } = this.head.options
+    return this.maxTime - this.minTime > chunkRangeMs * (1.5 - 1 / 12)
+  }
+
+  /** Samples older than this are refused. */
+  get minValidMs(): number {
+    return Math.max(this.cutUntil, this.maxTime - this.head.options.chunkRangeMs / 2)
+  }
+
+  #floats(applying: Applying, order: HistogramOrder | null): void {
+    const { publisher, batch, bounds, counts } = applying
+    const { head } = this
+    const { refs, bits, times, length } = batch
+    const hasStarts = batch.startTimes !== null || !head.starts.isEmpty
+    const known = publisher.refs
+    const { minValidMs } = bounds
+    let { maxTime } = this
+    let oldestMs = Infinity
+    // the end of the samples of one series: remote write sends many after each other
+    let end = 0
+    for (let i = 0; i < length;) {
+      const ref = refs[i]!
+      const series = (known[ref] ?? 0) - 1
+      const time = times[i]!
+      if (series < 0) {
+        this.#lack(applying, i++, time)
+        continue
+      }
+      if (i >= end) for (end = i + 1; end < length && refs[end] === ref;) end++
+      let next = i
+      if (order !== null) order.before(ref, time, (place) => this.#histogram(applying, place))
+      else if (!hasStarts && time >= minValidMs) {
+        const isOfScrape = end === i + 1 && end < length && times[end] === time
+        next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
+      }
+      if (next > i) counts[counted.appended]! += next - i
+      else if (!this.#float(applying, series, i, hasStarts)) {
+        i++
+        continue
+      } else next = i + 1
+      if (times[next - 1]! > maxTime) maxTime = times[next - 1]!
+      if (time < oldestMs) oldestMs = time
+      i = next
+    }
+    this.maxTime = Math.max(this.maxTime, maxTime)
+    this.minTime = Math.min(this.minTime, oldestMs)
+    this.#oldestMs = Math.min(this.#oldestMs, oldestMs)
+  }
+
+  /** Applies a sample that may begin a chunk, be late, or have to be refused. @returns whether it is the newest one of its series now. */
+  #float({ batch, bounds, counts, refusals }: Applying, series: number, i: number, hasStarts: boolean): boolean {
+    const { head } = this
+    const { bits, times, startTimes } = batch
+    const time = times[i]!
+    let result: number
+    if (isStaleAt(bits, i) && head.isHistogram(series)) result = head.appendHistogram(series, time, staleMarker, bounds.minValidMs)
+    else result = head.append(series, times, bits, i, time >= bounds.minValidMs)
+    if (result === outcome.appended) {
+      if (hasStarts) head.starts.append(series, times, startTimes, i)
+      counts[counted.appended]!++
+      return true
+    }
+    if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
+    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity) {
+      const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
+      result = this.#late(result, { series, time, given }, bounds, counts)
+      if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
+    }
+    counts[result]!++
+    if (result === outcome.unchanged || result === outcome.appended) return false
+    if (result !== outcome.duplicate) refusals.push(i, result)
+    else if (head.isHistogram(series)) refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, 0, 0)
+    else refuseDuplicate(refusals, i, refusedBesideFloat, time, batch, head.xor.values[series * 2]!, head.xor.values[series * 2 + 1]!)
+    return false
+  }
+
+  #histogram(applying: Applying, place: number): void {
+    const { publisher, batch, bounds, counts, refusals } = applying
+    const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[place]!
+    const { starts } = this.head
+    const series = (publisher.refs[ref] ?? 0) - 1
+    if (series < 0) return this.#lack(applying, batch.length + place, time)
+    let result: number = this.head.appendHistogram(series, time, histogram, bounds.minValidMs)
+    if (result === outcome.appended) {
+      this.histogramsAppended++
+      if (startTimeMs !== 0 || !starts.isEmpty) starts.change(series, time, startTimeMs)
+      this.maxTime = Math.max(this.maxTime, time)
+      this.minTime = Math.min(this.minTime, time)
+      this.#oldestMs = Math.min(this.#oldestMs, time)
+      counts[result]!++
+      return
+    }
+    if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
+    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity) {
+      result = this.#late(result, { series, time, given: { high: 0, low: 0, histogram } }, bounds, counts)
+      if (result === outcome.appended) {
+        this.histogramsAppended++
+        if (startTimeMs !== 0 || !starts.isEmpty) starts.insert(series, time, startTimeMs)
+      }
+    }
+    counts[result]!++
+    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + place, result)
+  }
+
+  /** Refuses a sample whose series was announced in a record that this copy never received. The writer then announces its series again. */
+  #lack({ counts, refusals }: Applying, index: number, time: number): void {
+    counts[counted.unknownRef]!++
+    refusals.push(index, unannounced)
+    this.lacksUntilMs = Math.max(this.lacksUntilMs, time + 1)
+  }
+
+  #noteLate(time: number): void {
+    const behindMs = this.head.maxTime - time
+    if (behindMs > 0 && behindMs < Infinity) this.onLate?.(behindMs)
+  }
+
+  /** Takes or refuses a sample that is older than its series' newest one. Source: prometheus tsdb/head_append.go (appendable). */
+  #late(refused: number, { series, time, given }: LateSample, bounds: Bounds, counts: Float64Array): number {
+    if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
+    const { head } = this
+    if (time < bounds.oldestMs && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
+    if (!head.outOfOrder.insert(this.id, series, time, given)) return outcome.unchanged
+    counts[counted.appendedOutOfOrder]!++
+    this.#oldestMs = Math.min(this.#oldestMs, time)
+    if (time < head.minTime) head.minTime = time
+    return outcome.appended
+  }
+
+  /** Whether a sample would be in order without the later samples of a clock that has been set back. */
+  #isInTime(series: number, time: number, { setBackToMs }: Bounds): boolean {
+    const newest = this.head.xor.times[series]!
+    return time >= setBackToMs - this.head.options.chunkRangeMs / 2 && (newest < time || newest > setBackToMs)
+  }
+
+  /** Whether a record would change nothing, because the log has already delivered it, or one that its writer has sent after a restart. */
+  hasPassed(publisherId: number, sequence: number): boolean {
+    const known = this.publishers.get(publisherId)
+    if (known !== undefined) return sequence <= known.lastSequence
+    const nextNode = (Math.floor(publisherId / publisherEpochs) + 1) * publisherEpochs
+    for (const other of this.publishers.keys()) if (other > publisherId && other < nextNode) return true
+    return false
+  }
+
+  #publisher(id: number): Publisher | null {
+    const known = this.publishers.get(id)
+    if (known !== undefined) return known
+    const node = Math.floor(id / publisherEpochs)
+    for (const [other, publisher] of this.publishers) {
+      const its = Math.floor(other / publisherEpochs)
+      if (its === node && other > id) return null
+      // node 0 is a node outside a hive, before it founds one or after it has left one: no other publisher writes at the same time
+      if (its !== node && its !== 0 && node !== 0) continue
+      for (const entry of publisher.refs) if (entry > 0) this.head.holders[entry - 1]!--
+      this.publishers.delete(other)
+    }
+    const made: Publisher = { refs: new Uint32Array(1024), lastSequence: 0 }
+    this.publishers.set(id, made)
+    return made
+  }
+
+  #announce(publisher: Publisher, { announcements, appendedMs }: WriteBatch): void {
+    const reader = new AnnouncementReader(announcements)
+    while (reader.next()) this.#announceSeries(publisher, reader, appendedMs)
+  }
+
+  #announceSeries(publisher: Publisher, { ref, labels, from, to, createdUs }: AnnouncementReader, appendedMs: number): void {
+    if (ref >= publisher.refs.length) publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
+    if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
+    const series = this.head.series(labels, from, to, this.id, createdUs || appendedMs * 1000)
+    publisher.refs[ref] = series + 1
+    this.head.holders[series]!++
+    this.retiring?.delete(series)
+  }
+
+  #release(publisher: Publisher, ref: number): void {
+    const entry = publisher.refs[ref] ?? 0
+    if (entry === 0) return
+    publisher.refs[ref] = 0
+    this.head.holders[entry - 1]!--
+  }
+
+  /** Removes the samples in the range by rewriting the others, so that queries need not filter. */
+  deleteSamples(deletion: BatchDeletion): void {
+    const { head } = this
+    head.views.beforeRemoval()
+    const mine = new Uint8Array(this.id + 1)
+    mine[this.id] = 1
+    const kept = new SampleColumns()
+    for (const series of selectSeries(head, compileMatchers(deletion.matchers), mine).slice()) {
+      head.outOfOrder.delete(series, deletion.startMs, deletion.endMs)
+      kept.clear()
+      readInOrder(head, series, -Infinity, Infinity, kept)
+      let touched = false
+      for (let i = 0; i < kept.length && !touched; i++) touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
+      if (!touched) continue
+      const last = head.xor.times[series]!
+      head.clearSamples(series)
+      for (let i = 0; i < kept.length; i++) {
+        const time = kept.times[i]!
+        if (time >= deletion.startMs && time <= deletion.endMs) continue
+        const histogram = kept.histograms?.[i] ?? null
+        if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
+        else head.append(series, kept.times, kept.bits, i, true)
+      }
+      // the newest time stays as it was, so that deleted samples are refused when they are sent again; an open chunk has its own newest time, so it is closed
+      if (head.xor.times[series] !== last) {
+        head.closeChunk(series)
+        head.xor.times[series] = last
+      }
+    }
+  }
+}

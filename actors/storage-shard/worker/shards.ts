@@ -1,0 +1,209 @@
+// The open shards of a storage worker: applies the log's records to them, and runs the machine of each (machine.ts).
+import type { Logger } from '../../../src/base/logger.ts'
+import type { HistogramMetric } from '../../../src/base/metrics.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import type { ActorRuntime } from '../../runtime/runtime.ts'
+import type { ActorHandle } from '../../runtime/supervised.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { EarlyRecords } from './early-records.ts'
+import type { HeadCuts } from './head-cuts.ts'
+import { storageShard } from './machine.ts'
+import { countsLength } from '../shared/counts.ts'
+import type { Shard } from './shard.ts'
+import { removeShardFiles } from '../shared/shard-files.ts'
+import type { SnapshotSchedule } from './snapshot-schedule.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../shared/worker-protocol.ts'
+import type { WorkerSnapshots } from './snapshots.ts'
+
+export type WorkerShardsParts = Readonly<{
+  shards: Map<number, Shard>
+  /** Loads a shard that is assigned to this worker later than the others, and adds it to `shards`. */
+  load: (id: number) => Shard
+  runtime: ActorRuntime
+  setup: WorkerSetup
+  disk: Disk
+  clock: Clock
+  blocks: WorkerBlocks
+  cuts: HeadCuts
+  deletions: BlockDeletions
+  snapshots: WorkerSnapshots
+  schedule: SnapshotSchedule
+  early: EarlyRecords
+  /** How late samples are, in seconds. */
+  late: HistogramMetric
+  log: Logger
+  send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
+}>
+
+/** Messages about shards, not about queries. */
+type ShardMessage = Exclude<ToWorker, { kind: 'request' }>
+
+export class WorkerShards {
+  readonly #parts: WorkerShardsParts
+  readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
+  /** Shards that have replayed their log. */
+  readonly #caughtUp = new Set<number>()
+
+  constructor(parts: WorkerShardsParts) {
+    this.#parts = parts
+    for (const shard of parts.shards.values()) this.#start(shard)
+  }
+
+  /** Whether any shard still replays its log. */
+  get isReplaying(): boolean {
+    return this.#caughtUp.size < this.#parts.shards.size
+  }
+
+  /** Notifies a shard's machine that many records were applied since the last snapshot. */
+  grew(id: number): void {
+    this.#machines.get(id)!.send({ type: 'logGrew' })
+  }
+
+  /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
+  save(shard: Shard): boolean {
+    const isSaved = this.#parts.snapshots.save(shard)
+    // the snapshot in progress was cancelled
+    this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
+    return isSaved
+  }
+
+  /** Closes all shards synchronously, with a last snapshot of each. */
+  close(): void {
+    for (const machine of this.#machines.values()) void machine.stop(0)
+  }
+
+  hear(given: ShardMessage): void {
+    const { snapshots, deletions, cuts, send } = this.#parts
+    switch (given.kind) {
+      case 'records':
+        return this.#apply(given.records)
+      case 'skip':
+        this.#startBehindBlocks(this.#of(given.shard))
+        this.#of(given.shard).skip(given.until)
+        send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.until, 0), refusals: null })
+        return
+      case 'regressed':
+        this.#of(given.shard).regress(given.last)
+        deletions.regress(given.shard, given.last)
+        snapshots.regressed(this.#of(given.shard), given.last)
+        return
+      case 'replaced':
+        this.#of(given.shard).follow(given.first)
+        // the log no longer contains the records from before `first`, so a snapshot must
+        snapshots.now(this.#of(given.shard))
+        this.#machines.get(given.shard)!.send({ type: 'snapshotEnded' })
+        send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.first - 1, 0), refusals: null })
+        return
+      case 'caughtUp':
+        this.#startBehindBlocks(this.#of(given.shard))
+        this.#caughtUp.add(given.shard)
+        this.#machines.get(given.shard)!.send({ type: 'caughtUp' })
+        // windows are not cut during the replay, so that their blocks do not contain samples that later records delete
+        if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
+        return
+      case 'adopt':
+        this.#start(this.#parts.load(given.shard))
+        this.#parts.blocks.reload()
+        return
+      case 'abandon':
+        return this.#abandon(given.shard, given.keepsBlocks)
+    }
+  }
+
+  #of(id: number): Shard {
+    return this.#parts.shards.get(id)!
+  }
+
+  /** Makes a shard that has lost its state reject samples that its blocks already contain. */
+  #startBehindBlocks(shard: Shard): void {
+    if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, this.#parts.blocks.cutUntil(shard.id))
+  }
+
+  #start(shard: Shard): void {
+    const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#parts
+    const { id } = shard
+    snapshots.opened(id, shard.applied)
+    shard.onLate = (behindMs) => late.observe(behindMs / 1000)
+    shard.onDeletions = (offset, given) => {
+      // in a replay, the tombstones of foreign blocks are already in their files
+      if (!this.isReplaying) blocks.hide(given)
+      deletions.apply(id, offset, given)
+    }
+    shard.beforeRewind = () => cuts.abandon(id)
+    shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))
+    const machine = runtime.start({
+      id: `shard ${id}`,
+      kind: 'storage-shard',
+      machine: storageShard,
+      input: () => ({
+        nowMs: () => clock.nowMs(),
+        snapshotEveryMs: setup.snapshotEveryMs,
+        snapshotOffsetMs: (id * setup.snapshotEveryMs) / setup.shardsTotal,
+        isReplaying: !this.#caughtUp.has(id),
+        snapshot: () => snapshots.start(shard, () => this.#machines.get(id)!.send({ type: 'snapshotEnded' })),
+        giveUpSnapshot: () => snapshots.giveUp(shard),
+        lastSnapshot: () => snapshots.now(shard),
+        isFarBehind: () => cuts.isFarBehind(shard),
+        cut: () => cuts.startCut(shard, () => this.#machines.get(id)!.send({ type: 'cutEnded' })),
+      }),
+      stopEvent: { type: 'close' },
+      finishes: true,
+    })
+    this.#machines.set(id, machine)
+  }
+
+  #abandon(id: number, keepsBlocks: boolean): void {
+    const { shards, setup, disk, blocks, cuts, deletions, schedule, early, send } = this.#parts
+    this.#machines.get(id)!.send({ type: 'abandon' })
+    // a cancelled cut sends an event to the machine, which must still exist
+    cuts.abandon(id)
+    blocks.abandon(id, keepsBlocks)
+    deletions.forget(id)
+    this.#machines.delete(id)
+    schedule.closed(id)
+    early.forget(id)
+    this.#of(id).abandon()
+    this.#of(id).head.chunks.forget(id)
+    shards.delete(id)
+    blocks.reload()
+    this.#caughtUp.delete(id)
+    removeShardFiles(disk, setup.dataDirectory, id)
+    send({ kind: 'abandoned', shard: id })
+  }
+
+  /** Applies records in order. */
+  #apply(records: readonly WorkerRecord[]): void {
+    const { schedule, early, cuts, send } = this.#parts
+    const offsets = new Float64Array(records.length * 3)
+    let refused: Map<number, Uint32Array> | null = null
+    const counts = new Float64Array(countsLength)
+    const refusals: number[] = []
+    records.forEach((record, i) => {
+      const shard = this.#of(record.shard)
+      refusals.length = 0
+      const before = sum(counts)
+      const created = shard.head.seriesCreated
+      shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
+      schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
+      early.applied(shard)
+      offsets[i * 3] = record.shard
+      offsets[i * 3 + 1] = record.offset
+      offsets[i * 3 + 2] = record.publisher
+      if (refusals.length > 0) (refused ??= new Map()).set(i * 3, Uint32Array.from(refusals))
+      if (cuts.canCut(shard)) {
+        this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
+        cuts.catchUp(shard)
+      }
+    })
+    send({ kind: 'applied', offsets, refusals: refused }, [offsets.buffer])
+  }
+}
+
+/** The number of all samples, accepted or rejected. */
+function sum(counts: Float64Array): number {
+  let samples = 0
+  for (let i = 0; i < counts.length; i++) samples += counts[i]!
+  return samples
+}

@@ -1,0 +1,134 @@
+// Decides when a shard needs a snapshot, by the cost of replaying its tail, the log after the newest snapshot, so that a start after a crash is fast.
+//
+//   busy      replaying the tail would take four times as long as a snapshot (and `tailUs` × 8)
+//   settled   replaying the tail's new series, which cost most, would take half as long as a snapshot (and `tailUs`), and there was none for `quietMs`
+//   idle      replaying the tail would take half as long as a snapshot (and `tailUs`), and there was no record for `quietMs`
+import type { Clock, Timer } from '../../../src/ports/clock.ts'
+
+const lookEveryMs = 500
+/** Pause between two snapshots, in which waiting records and requests are served. */
+const restMs = 20
+/** Costs on a usual machine, µs. They are not measured while running, so that the time of a snapshot depends on the records alone. */
+const replayUs = { record: 20, sample: 0.15, series: 2.5 }
+const snapshotUs = { fixed: 2_000, series: 0.5 }
+
+type Tail = {
+  /** Cost of replaying the tail, µs, and the part of this for new series. */
+  us: number
+  createdUs: number
+  /** The same for the records that are in the snapshot being written. */
+  coveredUs: number
+  coveredCreatedUs: number
+  snapshotUs: number
+  appliedMs: number
+  createdMs: number
+  /** Whether the last snapshot could not be written. Another try would write as much, so the next one is the regular one, due by the clock. */
+  failed: boolean
+}
+
+export class SnapshotSchedule {
+  readonly #clock: Clock
+  readonly #tailUs: number
+  readonly #quietMs: number
+  readonly #snapshot: (shard: number) => void
+  readonly #tails = new Map<number, Tail>()
+  #look: Timer | null = null
+  #stopped = false
+
+  /**
+   * @param tailUs a tail that can be replayed faster needs no snapshot. @param quietMs longer than the usual pause between two records.
+   * @param snapshot requests a snapshot, which may be refused.
+   */
+  constructor(clock: Clock, { tailUs, quietMs }: Readonly<{ tailUs: number; quietMs: number }>, snapshot: (shard: number) => void) {
+    this.#clock = clock
+    this.#tailUs = tailUs
+    this.#quietMs = quietMs
+    this.#snapshot = snapshot
+  }
+
+  /** @param series number of series that were read from the shard's snapshot. */
+  opened(shard: number, series: number): void {
+    const nothing = { us: 0, createdUs: 0, coveredUs: 0, coveredCreatedUs: 0, appliedMs: 0, createdMs: 0, failed: false }
+    this.#tails.set(shard, { ...nothing, snapshotUs: costOf(series) })
+  }
+
+  closed(shard: number): void {
+    this.#tails.delete(shard)
+  }
+
+  /** Called after applying a record with these numbers of samples and new series. */
+  applied(shard: number, samples: number, created: number): void {
+    const tail = this.#tails.get(shard)!
+    const createdUs = created * replayUs.series
+    tail.us += replayUs.record + samples * replayUs.sample + createdUs
+    tail.createdUs += createdUs
+    if (created > 0) tail.createdMs = this.#clock.monotonicMs()
+    if (tail.us < this.#tailUs) return
+    tail.appliedMs = this.#clock.monotonicMs()
+    if (this.#look === null) this.#lookAfter(lookEveryMs)
+  }
+
+  /** Called when a snapshot of the current state is being written. */
+  began(shard: number): void {
+    const tail = this.#tails.get(shard)!
+    tail.coveredUs = tail.us
+    tail.coveredCreatedUs = tail.createdUs
+  }
+
+  /** @param series number of series in the snapshot; null: it was not written. */
+  ended(shard: number, series: number | null): void {
+    const tail = this.#tails.get(shard)
+    if (series === null || tail === undefined) return
+    tail.us -= tail.coveredUs
+    tail.createdUs -= tail.coveredCreatedUs
+    tail.snapshotUs = costOf(series)
+    tail.failed = false
+    this.#look?.cancel()
+    this.#lookAfter(restMs)
+  }
+
+  /** A snapshot could not be written, because the disk is full or broken. */
+  failed(shard: number): void {
+    const tail = this.#tails.get(shard)
+    if (tail !== undefined) tail.failed = true
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#look?.cancel()
+  }
+
+  #lookAfter(delayMs: number): void {
+    if (this.#stopped) return
+    this.#look = this.#clock.after(delayMs, () => {
+      this.#look = null
+      this.#lookAround()
+    })
+  }
+
+  /** Requests one snapshot at a time. One that was refused is requested again after those of the other shards. */
+  #lookAround(): void {
+    const now = this.#clock.monotonicMs()
+    let waiting = false
+    for (const [shard, tail] of this.#tails) {
+      if (tail.us < this.#tailUs || tail.failed) continue
+      waiting ||= tail.us >= Math.max(this.#tailUs, tail.snapshotUs / 2)
+      if (!this.#isDue(tail, now)) continue
+      this.#tails.delete(shard)
+      this.#tails.set(shard, tail)
+      this.#lookAfter(lookEveryMs)
+      return this.#snapshot(shard)
+    }
+    if (waiting) this.#lookAfter(lookEveryMs)
+  }
+
+  #isDue({ us, createdUs, snapshotUs: least, appliedMs, createdMs }: Tail, now: number): boolean {
+    if (us >= Math.max(this.#tailUs * 8, least * 4)) return true
+    const worth = Math.max(this.#tailUs, least / 2)
+    return (createdUs >= worth && now - createdMs >= this.#quietMs) || (us >= worth && now - appliedMs >= this.#quietMs)
+  }
+}
+
+function costOf(series: number): number {
+  return snapshotUs.fixed + series * snapshotUs.series
+}

@@ -1,0 +1,142 @@
+// Snapshots of a storage worker's shards: written in steps between records and queries, one after the other, or synchronously if the shard closes.
+import { messageOf } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import { finishSteps, stepsWhile, type Steps } from '../../../src/base/steps.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import type { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { WorkerJobs } from './jobs.ts'
+import type { FromWorker } from '../shared/worker-protocol.ts'
+import type { Shard } from './shard.ts'
+import { removeSnapshotsAfter, writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
+import type { SnapshotSchedule } from './snapshot-schedule.ts'
+
+export type WorkerSnapshotParts = Readonly<{
+  disk: Disk
+  dataDirectory: string
+  clock: Clock
+  jobs: WorkerJobs
+  chunks: ChunkStore
+  deletions: BlockDeletions
+  schedule: SnapshotSchedule
+  log: Logger
+  send: (message: FromWorker) => void
+}>
+
+/** Under load, snapshots follow each other within less than this time. They are not packed, because they are soon replaced. */
+const shortLivedMs = 5_000
+
+export class WorkerSnapshots {
+  readonly #parts: WorkerSnapshotParts
+  /** By shard: offset of the newest snapshot. The log after this is still kept when the next snapshot is written, so that one damaged snapshot costs nothing. */
+  readonly #applied = new Map<number, number>()
+  /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
+  readonly #newest = new Map<number, number>()
+  readonly #running = new Set<number>()
+  /** By shard: when the newest snapshot was begun. */
+  readonly #begunMs = new Map<number, number>()
+  written = 0
+  failed = 0
+
+  constructor(parts: WorkerSnapshotParts) {
+    this.#parts = parts
+  }
+
+  /** @param applied offset of the snapshot from which the shard was restored; 0: there was none. */
+  opened(shard: number, applied: number): void {
+    this.#applied.set(shard, applied)
+    if (applied > 0) this.#newest.set(shard, applied)
+    else this.#newest.delete(shard)
+  }
+
+  /** Begins a snapshot. `ended` is called when it is written, has failed or may not be written now, but not when it is cancelled. */
+  start(shard: Shard, ended: () => void): void {
+    this.#running.add(shard.id)
+    const done = (): void => {
+      if (this.#running.delete(shard.id)) ended()
+    }
+    this.#parts.jobs.start(jobOf(shard), this.#steps(shard), { urgent: true, done })
+  }
+
+  giveUp(shard: Shard): void {
+    if (this.#running.delete(shard.id)) this.#parts.jobs.cancel(jobOf(shard))
+  }
+
+  /** Writes a snapshot synchronously, and cancels one in progress. */
+  now(shard: Shard): void {
+    this.giveUp(shard)
+    finishSteps(this.#steps(shard))
+  }
+
+  /** Writes a snapshot of the shard's present state, unless there is one. Returns whether there is one now. */
+  save(shard: Shard): boolean {
+    const isSaved = (): boolean => this.#newest.get(shard.id) === shard.applied
+    if (!isSaved()) this.now(shard)
+    return isSaved() || shard.applied === 0
+  }
+
+  /** The log has lost its end, and the shard starts again from record `last`. */
+  regressed(shard: Shard, last: number): void {
+    // the snapshot being written has records that the log has lost
+    this.#parts.jobs.cancel(jobOf(shard))
+    this.#applied.set(shard.id, last)
+    this.#newest.delete(shard.id)
+    removeSnapshotsAfter(this.#parts.disk, this.#parts.dataDirectory, shard.id, last)
+    finishSteps(this.#steps(shard))
+  }
+
+  *#steps(shard: Shard): Steps {
+    const { clock, chunks, schedule, log, send } = this.#parts
+    if (!this.#mayBegin(shard)) return
+    const started = clock.monotonicMs()
+    let series: number | null = null
+    try {
+      const made = yield* this.#write(shard)
+      if (made === null) return
+      series = made.series
+      this.written++
+      const isAgain = this.#newest.get(shard.id) === made.applied
+      chunks.snapshotTaken(shard.id, isAgain)
+      const ms = Math.round(clock.monotonicMs() - started)
+      log.debug({ shard: shard.id, applied: made.applied, bytes: made.bytes, ms }, 'head snapshot written')
+      if (isAgain) return
+      send({ kind: 'snapshot', shard: shard.id, applied: made.applied, trimBefore: this.#applied.get(shard.id)! + 1 })
+      this.#applied.set(shard.id, made.applied)
+      this.#newest.set(shard.id, made.applied)
+    } catch (thrown) {
+      this.failed++
+      schedule.failed(shard.id)
+      log.error({ shard: shard.id, err: messageOf(thrown) }, 'cannot write a head snapshot: the log is kept')
+    } finally {
+      schedule.ended(shard.id, series)
+    }
+  }
+
+  /** False while cuts or deletions of earlier records are unfinished: a start only reads the log after the snapshot, and would not finish them. */
+  #mayBegin(shard: Shard): boolean {
+    return shard.retiring === null && this.#parts.deletions.retry(shard.id)
+  }
+
+  /** Resolves with null if the snapshot may not be written now. */
+  *#write(shard: Shard): Steps<WrittenSnapshot | null> {
+    const { deletions, collections } = shard
+    const made = yield* stepsWhile(this.#begin(shard), () => shard.deletions === deletions && shard.collections === collections)
+    if (made !== null) return made.value
+    // samples or series were removed in the meantime: another snapshot is written, this time without a pause
+    return this.#mayBegin(shard) ? finishSteps(this.#begin(shard)) : null
+  }
+
+  #begin(shard: Shard): Steps<WrittenSnapshot> {
+    const { schedule, disk, dataDirectory, clock } = this.#parts
+    schedule.began(shard.id)
+    const now = clock.monotonicMs()
+    const packs = now - (this.#begunMs.get(shard.id) ?? -Infinity) >= shortLivedMs
+    this.#begunMs.set(shard.id, now)
+    return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs })
+  }
+}
+
+function jobOf(shard: Shard): string {
+  return `snapshot of shard ${shard.id}`
+}

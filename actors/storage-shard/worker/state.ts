@@ -1,0 +1,66 @@
+// Types that the parts of a storage worker share: its state, and how it answers requests.
+import type { MetricFamily } from '../../../src/base/metrics.ts'
+import type { Steps } from '../../../src/promql/steps.ts'
+import type { AnswerOf, Operations, QuestionOf } from '../shared/operations.ts'
+import type { WorkerSetup } from '../shared/worker-protocol.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import type { SharedPages } from '../../../src/base/shared-pages.ts'
+import type { Shard } from './shard.ts'
+import type { Random } from '../../../src/ports/random.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import type { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import type { Head } from '../../../src/tsdb/head/head.ts'
+import type { EarlyRecords } from './early-records.ts'
+import type { BlockCompaction } from './block-compaction.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { HeadCuts } from './head-cuts.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+
+/** `nextTurn`: runs a function when the messages that wait have been handled; default: a timer without delay. */
+export type WorkerPorts = Readonly<{ disk: Disk; clock: Clock; random: Random; nextTurn?: (task: () => void) => void }>
+
+/** Everything a request may look at. */
+export type WorkerState = Readonly<{
+  setup: WorkerSetup
+  head: Head
+  exemplars: ExemplarRing
+  shards: ReadonlyMap<number, Shard>
+  blocks: WorkerBlocks
+  cuts: HeadCuts
+  compaction: BlockCompaction
+  deletions: BlockDeletions
+  early: EarlyRecords
+  ports: WorkerPorts
+  log: Logger
+  /** Where JSON answers are written. */
+  pages: SharedPages
+  /** Files of blocks that requests have found damaged. */
+  damagedFiles: Set<string>
+  /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
+  save: (shard: Shard) => boolean
+  /** Metrics of the head's files, and of the shards' actors. */
+  families: () => readonly MetricFamily[]
+}>
+
+export type RequestContext = Readonly<{
+  /** 1 for each shard whose series are read; null: all. In a hive, each shard is asked of only one of the nodes that have it. */
+  shards: Uint8Array | null
+  /** True once the asker does not want the answer any more. */
+  cancelled: () => boolean
+  monotonicMs: () => number
+  /**
+   * A request calls this every few milliseconds. Returns false while the request has time left in its slice. Else it calls `freeze`, applies records and serves
+   * other requests; the request should then pause where it can (a `yield`). Its data must allow for such changes (src/tsdb/head/read-view.ts).
+   */
+  pause: (freeze: () => void) => boolean
+}>
+
+export type Answer<A = unknown> = Readonly<{ body: A; transfer?: readonly ArrayBuffer[] }>
+
+/** Long work is a generator that pauses at every `yield`. */
+export type RequestHandler<Q, A> = (question: Q, context: RequestContext) => Answer<A> | Promise<Answer<A>> | Steps<Answer<A>>
+
+export type Handlers<Names extends keyof Operations = keyof Operations> = {
+  readonly [Name in Names]: RequestHandler<QuestionOf<Operations[Name]>, AnswerOf<Operations[Name]>>
+}

@@ -1,0 +1,20 @@
+// Blocks that another program, such as the sidecar of Thanos, uploads before they are compacted. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
+import { messageOf } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import { utf8Text } from '../../../src/base/bytes.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
+
+/** Returns a function that determines which blocks must wait. If the file can't be read, none must, as in Prometheus, so that compaction never stops permanently. */
+export function waitingForUpload(disk: Disk, path: string, logger: Logger): (meta: BlockMeta) => boolean {
+  if (path === '') return () => false
+  try {
+    const { uploaded } = JSON.parse(utf8Text(disk.read(path))) as Readonly<{ uploaded?: readonly string[] | null }>
+    const known = new Set(uploaded ?? [])
+    // blocks that were compacted before count as uploaded
+    return ({ ulid, compaction }) => compaction.level === 1 && !known.has(ulid)
+  } catch (thrown) {
+    logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
+    return () => false
+  }
+}

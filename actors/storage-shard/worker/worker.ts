@@ -1,0 +1,185 @@
+// A storage worker: its shards, their head and blocks, and everything that reads them. Runs in a worker thread or, in the
+// simulator, inline; its disk, clock and port are given to it.
+//
+//   open: newest whole snapshot of every shard ─▶ `opened` of each ─▶ records replay ─▶ `caughtUp` ─▶ ready
+import type { Logger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { SharedPages } from '../../../src/base/shared-pages.ts'
+import type { WorkerPort } from '../../../src/ports/compute.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { Head } from '../../../src/tsdb/head/head.ts'
+import { ActorRuntime } from '../../runtime/runtime.ts'
+import { Answering } from './request-dispatch.ts'
+import { BlockCompaction } from './block-compaction.ts'
+import { BlockDeletions } from './block-deletions.ts'
+import { BlockMetrics } from './block-metrics.ts'
+import { EarlyRecords } from './early-records.ts'
+import { HeadCuts } from './head-cuts.ts'
+import { headFamilies } from './head-metrics.ts'
+import { publisherEpochs } from '../shared/publishers.ts'
+import { Shard } from './shard.ts'
+import { FileBuffer, loadSnapshot, shardDirectory, snapshotSizes } from '../shared/shard-files.ts'
+import { SnapshotSchedule } from './snapshot-schedule.ts'
+import { answerPagesMax } from './written-response.ts'
+import { WorkerBlocks } from './blocks.ts'
+import { WorkerJobs } from './jobs.ts'
+import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protocol.ts'
+import { workerRequests } from './requests.ts'
+import { WorkerShards } from './shards.ts'
+import { WorkerSnapshots } from './snapshots.ts'
+import type { WorkerPorts, WorkerState } from './state.ts'
+
+/** Starts the worker and answers on the port until it is closed. */
+export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
+  const { disk, clock, random } = ports
+  const { dataDirectory } = setup
+  const send = (message: FromWorker, transfer?: readonly ArrayBuffer[]): void => port.send(message, transfer)
+  const log = workerLogger(send, { worker: setup.worker })
+  const head = openHead(setup, ports, log)
+  const { chunks } = head
+  const exemplars = new ExemplarRing(setup.exemplarsMax)
+  const shards = new Map<number, Shard>()
+  const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) => open.grew(id))
+  let snapshotsDamaged = 0
+  const buffer = new FileBuffer()
+  const load = (id: number): Shard => {
+    const shard = new Shard(id, head, exemplars, log)
+    const found = loadSnapshot(disk, dataDirectory, { shard: id, head, log, buffer, onDamaged: () => snapshotsDamaged++ })
+    if (found !== null) shard.restore(found.state)
+    schedule.opened(id, found?.series ?? 0)
+    chunks.sweep(id)
+    shards.set(id, shard)
+    const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce((a, b) => Math.max(a, b), 0)
+    // the main thread reads this shard's log while the other shards are loaded
+    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, publisher })
+    return shard
+  }
+  for (const id of setup.shards) load(id)
+  head.index()
+
+  const labelStamps = new Int32Array(setup.labelStamps)
+  const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
+  head.onLabels = onChange
+  const jobs = new WorkerJobs(clock, setup.sliceMs)
+  const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
+  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, onChange })
+  blocks.reload()
+  const hasCutsAhead = (id: number): boolean => shards.get(id)!.windowPassed || shards.get(id)!.retiring !== null
+  const deletions = new BlockDeletions({ disk, dataDirectory, log, blocks, hasCutsAhead })
+  const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, isReplaying: () => open.isReplaying })
+  const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
+  const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, schedule, log, send })
+
+  const metrics = new MetricsRegistry()
+  const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
+  const early = new EarlyRecords(disk, head.options)
+  const open = new WorkerShards({
+    shards,
+    load: (id) => {
+      const first = head.count
+      const shard = load(id)
+      head.indexFrom(first)
+      return shard
+    },
+    runtime,
+    setup,
+    disk,
+    clock,
+    blocks,
+    cuts,
+    deletions,
+    snapshots,
+    schedule,
+    early,
+    late: metrics.histogram(
+      'prometheus_tsdb_sample_ooo_delta',
+      'Delta in seconds by which a sample is considered out of order (reported regardless of OOO time window and whether sample is accepted or not).',
+      [600, 1800, 3600, 7200, 10_800, 21_600, 43_200],
+    ),
+    log,
+    send,
+  })
+
+  const state: WorkerState = {
+    setup,
+    head,
+    exemplars,
+    shards,
+    blocks,
+    cuts,
+    compaction,
+    deletions,
+    early,
+    ports,
+    log,
+    pages: new SharedPages(answerPagesMax, () => answering.tasks.tookPage()),
+    damagedFiles: new Set(),
+    save: (shard) => open.save(shard),
+    families: () => [...headFamilies(chunks, snapshotsDamaged, snapshots), ...metrics.families()],
+  }
+  const answering = new Answering({
+    handlers: workerRequests(state),
+    setup,
+    ports,
+    log,
+    send,
+    damagedFiles: state.damagedFiles,
+    takeMessages: () => {
+      for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)
+    },
+    close: () => {
+      jobs.stop()
+      answering.tasks.stop()
+      schedule.stop()
+      open.close()
+      blocks.close()
+    },
+  })
+  const hear = (message: ToWorker, isBusy: boolean): void => {
+    if (message.kind === 'records') head.views.advance()
+    if (message.kind === 'request') answering.take(message, isBusy)
+    else open.hear(message)
+  }
+  port.onMessage((message) => hear(message as ToWorker, false))
+}
+
+function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger): Head {
+  const chunks = new ChunkStore(
+    disk,
+    (shard) => `${shardDirectory(setup.dataDirectory, shard)}/chunks`,
+    setup.residentBytesMax,
+    (problem) =>
+      log.error(
+        { ...problem },
+        problem.chunks > 0
+          ? 'head chunks are damaged and set aside: the rest is served'
+          : 'cannot write full head chunks: they stay in memory',
+      ),
+    setup.headSegmentBytes,
+  )
+  const head = new Head(chunks, {
+    samplesPerChunk: setup.samplesPerChunk,
+    chunkRangeMs: setup.chunkRangeMs,
+    forgetsChunks: setup.forgetsChunks ?? false,
+  })
+  const room = snapshotSizes(disk, setup.dataDirectory, setup.shards)
+  // with room for new series: memory that is not touched costs nothing
+  head.reserve(Math.ceil(room.series * 1.125))
+  chunks.reserve(room.chunks)
+  return head
+}
+
+function workerLogger(send: (message: FromWorker) => void, fields: Readonly<Record<string, unknown>>): Logger {
+  const at =
+    (level: 'debug' | 'info' | 'warn' | 'error') =>
+    (more: Readonly<Record<string, unknown>>, message: string): void =>
+      send({ kind: 'log', level, fields: { ...fields, ...more }, message })
+  return {
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+    child: (more) => workerLogger(send, { ...fields, ...more }),
+  }
+}
