@@ -22,17 +22,9 @@ import { blockUlid } from '../../src/tsdb/block/ulid.ts'
 import { OpenHistogramChunk } from '../../src/tsdb/chunks/open-histogram.ts'
 import { xorChunks, type Sample } from '../support/tsdb/blocks.ts'
 import { histogramRunArbitrary } from '../support/tsdb/histograms.ts'
+import { missingPrograms } from '../support/processes.ts'
 
 const promtool = process.env['PROMTOOL'] ?? 'promtool'
-
-function works(): boolean {
-  try {
-    execFileSync(promtool, ['--version'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
 
 function run(...args: string[]): string {
   return execFileSync(promtool, args, { encoding: 'utf8', maxBuffer: 1 << 28 })
@@ -110,7 +102,7 @@ function theirDump(directory: string): string[] {
     .sort()
 }
 
-describe.skipIf(!works())('blocks and promtool (skipped where it is not installed)', () => {
+describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where it is not installed)', () => {
   let directory = ''
   beforeAll(() => {
     directory = mkdtempSync(join(tmpdir(), 'promhive-blocks-'))

@@ -12,18 +12,10 @@ import { dumpTsdb } from '../../src/cli/tool/tsdb-dump.ts'
 import { listBlocks } from '../../src/cli/tool/tsdb-list.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { missingPrograms } from '../support/processes.ts'
 
 const promtool = process.env['PROMTOOL'] ?? 'promtool'
 const decompress = { snappy: (bytes: Uint8Array) => bytes, zstd: (bytes: Uint8Array) => bytes }
-
-function works(): boolean {
-  try {
-    execFileSync(promtool, ['--version'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
 
 function theirs(...args: string[]): string[] {
   return execFileSync(promtool, args, { encoding: 'utf8', maxBuffer: 1 << 28 })
@@ -47,7 +39,7 @@ function sections(lines: readonly string[]): string[][] {
   return out.map((section) => [section[0] ?? '', ...section.slice(1).sort()])
 }
 
-describe.skipIf(!works())('tsdb tools and promtool (skipped where it is not installed)', () => {
+describe.skipIf(missingPrograms(promtool))('tsdb tools and promtool (skipped where it is not installed)', () => {
   let directory = ''
   const disk = nodeDisk()
   beforeAll(() => {

@@ -2,7 +2,7 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePortBetween } from '../../src/cli/free-port.ts'
 
@@ -103,8 +103,13 @@ export function installed(program: string): boolean {
   }
 }
 
-/** `skipped: prometheus, promtool not installed`, or '' where all are. */
+/** Programs whose tests must not be skipped. CI names those that it has installed. */
+const required = new Set(process.env['REQUIRED_PROGRAMS']?.split(' '))
+
+/** `skipped: prometheus, promtool not installed`, or '' where all are. Throws if a missing program is required. */
 export function missingPrograms(...programs: readonly string[]): string {
   const missing = programs.filter((program) => !installed(program))
+  const needed = missing.filter((program) => required.has(basename(program)))
+  if (needed.length > 0) throw new Error(`${needed.join(', ')} not installed, but listed in REQUIRED_PROGRAMS`)
   return missing.length === 0 ? '' : `skipped: ${missing.join(', ')} not installed`
 }
