@@ -20,6 +20,7 @@ import type { HivePart } from './hive-part.ts'
 import { KeptLog } from './kept-log.ts'
 import { openLayout, writeLayout, type Layout } from './layout.ts'
 import { LogMetrics } from './log-metrics.ts'
+import { warnOfEarlierDeletions } from './earlier-deletions.ts'
 import { Maintenance, type Shipping } from './maintenance.ts'
 import { neededVersion, refuseNewerFormats } from './newer-formats.ts'
 import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
@@ -194,6 +195,7 @@ function beginLayout({ dataDirectory, shards }: StorageOptions, { disk, logger, 
   const { layout } = found
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
+  warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
   disk.remove(`${own}/layout.json.tmp`)
   // after an unclean end, the file already says so, unless an older version has written it
   const isCurrent = layout.needs === neededVersion && disk.exists(`${own}/layout.json`)

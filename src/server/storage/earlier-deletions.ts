@@ -1,0 +1,17 @@
+// After a restart, the last build of 0.1.0 could miss series of the head when it applied a deletion. Repeating the deletions automatically could remove
+// samples that were written again since, so the first start of a later version asks the operator to do it.
+import type { Logger } from '../../base/logger.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { readProgress } from '../../../actors/storage-shard/block-deletions.ts'
+import type { Layout } from './layout.ts'
+
+/** @param layout as the previous run has left it. */
+export function warnOfEarlierDeletions(disk: Disk, dataDirectory: string, { needs, shards }: Layout, logger: Logger): void {
+  if (needs !== '0.1.0') return
+  const offsets = Array.from({ length: shards }, (_, shard) => readProgress(disk, dataDirectory, shard, () => {}))
+  if (offsets.some((offset) => offset > 0))
+    logger.warn(
+      {},
+      'Promhive 0.1.0 has deleted series in this directory and may have left some behind: send these delete_series requests again',
+    )
+}
