@@ -3,7 +3,7 @@
 //   leaves ─▶ those that begin before the local samples, or for which other servers have blocks ─▶ the history's thread ─▶ series, missing parts ─▶ steps to omit
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
-import type { Aggregate } from '../../src/history/downsampled.ts'
+import type { Aggregate } from '../../src/history/downsampling/downsampled.ts'
 import type { HistorySeries } from '../../src/history/gathered-series.ts'
 import type { HistorySelector, MissingPart } from '../../src/history/reader.ts'
 import type { LookedAt } from '../../src/history/thinning.ts'

@@ -24,7 +24,7 @@ import {
   type QueryValue,
   type Steps,
 } from '../../src/promql/engine.ts'
-import { parseExpr, printProblem } from '../../src/promql/parse.ts'
+import { parseExpr, printProblem } from '../../src/promql/parse/parse.ts'
 import { queryValueSteps } from '../../src/promql/result-json.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
 import { remotePart } from '../remote-read/series-part.ts'

@@ -5,12 +5,12 @@ import type { Labels } from '../model/labels.ts'
 import { quote } from '../model/labels.ts'
 import type { NameValidation, RelabelRule } from '../relabel/rule.ts'
 import { discoveryFields, toDiscovery } from '../discovery/open.ts'
-import { checkHttpClient, httpClientFields, toHttpClientOptions } from './http-client.ts'
+import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
 import { checkStaticTargets } from './scrape-config.ts'
-import { sigv4Config, toSigV4Options } from './sigv4-config.ts'
-import { always, duration, field, list, oneOf, optional, struct, text } from './schema.ts'
-import type { Reader, ValueOf } from './schema.ts'
+import { sigv4Config, toSigV4Options } from '../schema/sigv4.ts'
+import { always, duration, field, list, oneOf, optional, struct, text } from '../schema/schema.ts'
+import type { Reader, ValueOf } from '../schema/schema.ts'
 
 const alertmanagerConfig = struct(
   'config.AlertmanagerConfig',

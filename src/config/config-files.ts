@@ -1,7 +1,7 @@
 // File access for all parts of the configuration.
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { decodeText } from '../base/text-file.ts'
-import type { ConfigProblem } from './problem.ts'
+import type { ConfigProblem } from '../schema/problem.ts'
 
 export type ConfigFiles = Readonly<{
   /** Throws if the file can't be read. */

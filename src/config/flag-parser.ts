@@ -4,9 +4,9 @@ import { appendAll } from '../base/append-all.ts'
 import { largest } from '../base/extremes.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
-import { nearestName } from './problem.ts'
+import { nearestName } from '../schema/problem.ts'
 import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
-import { printSize, readSize } from './quantity.ts'
+import { printSize, readSize } from '../schema/quantity.ts'
 
 /** The type of a flag's value: durations are in ms, sizes in bytes, `texts` may be repeated, `words` are separated by commas and may be repeated. */
 export type FlagKind = 'text' | 'texts' | 'words' | 'bool' | 'int' | 'float' | 'duration' | 'goDuration' | 'size' | 'choice'

@@ -4,8 +4,22 @@ import { isLegacyLabelName, labelsFromObject, quote } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
 import type { NameValidation } from '../relabel/rule.ts'
 import { protoFirstScrapeProtocols, scrapeProtocols } from '../scrape/options.ts'
-import { bool, duration, field, filePath, int, isValidName, map, nullableList, optional, size, struct, text, uint } from './schema.ts'
-import type { Reader, Report, Schema, ValueOf } from './schema.ts'
+import {
+  bool,
+  duration,
+  field,
+  filePath,
+  int,
+  isValidName,
+  map,
+  nullableList,
+  optional,
+  size,
+  struct,
+  text,
+  uint,
+} from '../schema/schema.ts'
+import type { Reader, Report, Schema, ValueOf } from '../schema/schema.ts'
 
 /** '' if not set. */
 export const nameValidation: Schema<NameValidation | ''> = {

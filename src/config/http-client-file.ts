@@ -2,11 +2,11 @@
 import type { HttpClientOptions } from '../model/http-options.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
-import { httpClientConfig, toHttpClientOptions } from './http-client.ts'
-import type { ConfigProblem } from './problem.ts'
+import { httpClientConfig, toHttpClientOptions } from '../schema/http-client.ts'
+import type { ConfigProblem } from '../schema/problem.ts'
 import { directoryOf, readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
-import { Reader } from './schema.ts'
+import { Reader } from '../schema/schema.ts'
 
 /** Parses the file. Paths in it are relative to its directory. */
 export function parseHttpClientConfig(

@@ -6,9 +6,9 @@ import { isTemplate } from '../relabel/relabel.ts'
 import { defaultRelabelRule, relabelActions } from '../relabel/rule.ts'
 import type { NameValidation, RelabelAction, RelabelRule } from '../relabel/rule.ts'
 import { isNull } from '../yaml/scalar.ts'
-import { FlowList } from './dump.ts'
-import { always, field, isValidName, list, nullableList, struct, text, uint64 } from './schema.ts'
-import type { Reader, Report, Schema, ValueOf } from './schema.ts'
+import { FlowList } from '../schema/dump.ts'
+import { always, field, isValidName, list, nullableList, struct, text, uint64 } from '../schema/schema.ts'
+import type { Reader, Report, Schema, ValueOf } from '../schema/schema.ts'
 
 /** Null if the key is missing: some actions forbid the key even with its default value. */
 const regexText = text({ check: (source) => regexProblem(source, { anchored: true }) })

@@ -1,11 +1,11 @@
 // `remote_write` and `remote_read`. Source: prometheus config.RemoteWriteConfig, storage/remote/azuread.
 import { quote } from '../model/labels.ts'
 import type { NameValidation } from '../relabel/rule.ts'
-import { sigv4Config, toSigV4Options } from './sigv4-config.ts'
-import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from './http-client.ts'
+import { sigv4Config, toSigV4Options } from '../schema/sigv4.ts'
+import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from '../schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
-import { always, bool, duration, field, int, labelSet, list, map, optional, secret, struct, text, uint, url } from './schema.ts'
-import type { Reader, Report, ValueOf } from './schema.ts'
+import { always, bool, duration, field, int, labelSet, list, map, optional, secret, struct, text, uint, url } from '../schema/schema.ts'
+import type { Reader, Report, ValueOf } from '../schema/schema.ts'
 
 /** Headers that remote write or the HTTP client itself sets. @see prometheus config reservedHeaders */
 const reserved = new Set(Array.from(reservedHeaders, (name) => name.toLowerCase()))

@@ -8,11 +8,11 @@ import type { NameValidation } from '../relabel/rule.ts'
 import type { RuleGroup, RuleOptions, RulePairs } from '../rules/options.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
-import type { ConfigProblem } from './problem.ts'
+import type { ConfigProblem } from '../schema/problem.ts'
 import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
-import { Reader, always, duration, field, int, isValidName, list, map, optional, struct, text } from './schema.ts'
-import type { ValueOf, Where } from './schema.ts'
+import { Reader, always, duration, field, int, isValidName, list, map, optional, struct, text } from '../schema/schema.ts'
+import type { ValueOf, Where } from '../schema/schema.ts'
 
 const metadata = struct('metadata.Metadata', { type: field(text()), unit: field(text()), help: field(text()) })
 const rule = struct('rulefmt.Rule', {

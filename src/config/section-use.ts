@@ -1,9 +1,9 @@
 // Lists optional sections that a configuration uses, with their positions, so that a program without support for them refuses to start and names them.
-import type { ConfigProblem } from './problem.ts'
+import type { ConfigProblem } from '../schema/problem.ts'
 import { discoverySections } from '../discovery/open.ts'
-import type { HttpClientValue } from './http-client.ts'
+import type { HttpClientValue } from '../schema/http-client.ts'
 import type { PrometheusValue } from './prometheus-schema.ts'
-import type { Reader } from './schema.ts'
+import type { Reader } from '../schema/schema.ts'
 
 /** An optional section, such as `consul_sd_configs`, `remote_write`, `oauth2` or `storage.tsdb.retention.percentage`, and the position of its first use. */
 export type SectionUse = Readonly<{ name: string; problem: Omit<ConfigProblem, 'message'> }>

@@ -1,11 +1,11 @@
 // `storage`, `tracing` and `otlp`. Source: prometheus config.TSDBConfig, TracingConfig, OTLPConfig.
 import { quote } from '../model/labels.ts'
-import { plainOptions } from './plain-options.ts'
-import { printSize } from './quantity.ts'
-import { tlsConfig, toTlsOptions } from './http-client.ts'
+import { plainOptions } from '../schema/plain-options.ts'
+import { printSize } from '../schema/quantity.ts'
+import { tlsConfig, toTlsOptions } from '../schema/http-client.ts'
 import { checkHeaders } from './remote-config.ts'
-import { always, bool, duration, field, float, int, list, map, oneOf, optional, size, struct, text } from './schema.ts'
-import type { ValueOf } from './schema.ts'
+import { always, bool, duration, field, float, int, list, map, oneOf, optional, size, struct, text } from '../schema/schema.ts'
+import type { ValueOf } from '../schema/schema.ts'
 
 const retentionConfig = struct(
   'config.plain',

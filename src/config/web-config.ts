@@ -3,9 +3,9 @@ import { quote } from '../model/labels.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { directoryOf } from './config-files.ts'
-import { plainOptions } from './plain-options.ts'
-import { Reader, bool, field, filePath, goDuration, int, list, map, nullableList, oneOf, secret, struct, text } from './schema.ts'
-import type { Report, ValueOf } from './schema.ts'
+import { plainOptions } from '../schema/plain-options.ts'
+import { Reader, bool, field, filePath, goDuration, int, list, map, nullableList, oneOf, secret, struct, text } from '../schema/schema.ts'
+import type { Report, ValueOf } from '../schema/schema.ts'
 
 const clientAuths = [
   'NoClientCert',

@@ -27,7 +27,7 @@ const kinds: Readonly<Record<string, PanelKind>> = {
 /** Kinds of panels without queries of their own. */
 const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboards']
 
-/** Transformations that src/ui/dashboard/tables.ts supports. */
+/** Transformations that src/ui/dashboard/transformations/tables.ts supports. */
 export const knownTransformations: ReadonlySet<string> = new Set([
   'calculateField', 'concatenate', 'convertFieldType', 'extractFields', 'filterByRefId', 'filterByValue', 'filterFieldsByName', 'groupBy', 'groupingToMatrix', 'joinByField', 'joinByLabels', 'labelsToFields', 'limit', 'merge', 'organize', 'prepareTimeSeries', 'reduce', 'renameByRegex', 'seriesToColumns', 'seriesToRows', 'sortBy', 'timeSeriesTable', 'transpose',
 ]) // prettier-ignore

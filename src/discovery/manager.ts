@@ -6,7 +6,7 @@ import { messageOf } from '../base/errors.ts'
 import { labelsEqual } from '../model/labels.ts'
 import type { TargetGroup } from '../model/target-group.ts'
 import type { Timer } from '../ports/clock.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanisms/mechanism.ts'
+import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 import { type DiscoveryConfig, openMechanism } from './open.ts'
 
 type Provider = {

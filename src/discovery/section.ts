@@ -1,8 +1,8 @@
 // Defines the section of a discovery mechanism in the configuration, and its conversion to the mechanism's options.
-import { checkHttpClient, httpClientFields, toHttpClientOptions, type HttpClientValue } from '../config/http-client.ts'
-import { always, list, struct, text, type Fields, type FieldsValue, type Report, type Schema } from '../config/schema.ts'
-import { plainOptions, type PlainOptions } from '../config/plain-options.ts'
-import { parseGoUrl } from '../config/url.ts'
+import { checkHttpClient, httpClientFields, toHttpClientOptions, type HttpClientValue } from '../schema/http-client.ts'
+import { always, list, struct, text, type Fields, type FieldsValue, type Report, type Schema } from '../schema/schema.ts'
+import { plainOptions, type PlainOptions } from '../schema/plain-options.ts'
+import { parseGoUrl } from '../schema/url.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
 
 /** `K` is the name of the mechanism in Prometheus, `O` are the options of one section: validated, frozen, with defaults and absolute paths. */

@@ -4,7 +4,7 @@
 //   {"version":1}                     and a line for each block: its members, with `sources` as the bytes of their numbers in Base64
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { replaceFile, type Disk } from '../ports/disk.ts'
-import { interned, type HistoryBlock } from './block-description.ts'
+import { interned, type HistoryBlock } from './blocks/description.ts'
 
 export type KnownBlock = Readonly<{ block: HistoryBlock; metaBytes: number }>
 

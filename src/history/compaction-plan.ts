@@ -5,7 +5,7 @@
 import { labelsKey, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
-import { resolutionsMs, type Resolutions } from './resolutions.ts'
+import { resolutionsMs, type Resolutions } from './downsampling/resolutions.ts'
 
 const hourMs = 3_600_000
 const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]

@@ -1,6 +1,6 @@
 // Merges or downsamples blocks in the bucket: 2 h ─▶ 8 h ─▶ 2 d ─▶ 14 d, as Thanos' compactor does. Source: thanos pkg/compact/compact.go.
 //
-//   download ─▶ merge or downsample ─▶ upload        the old blocks stay until the bucket lists the new one (block-marks.ts)
+//   download ─▶ merge or downsample ─▶ upload        the old blocks stay until the bucket lists the new one (blocks/marks.ts)
 //
 // Each job starts from the blocks in the bucket, so after a crash the next run completes the work.
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -15,11 +15,11 @@ import { BlockReader } from '../tsdb/block/reader.ts'
 import { ulidFrom } from '../tsdb/block/ulid.ts'
 import { decodeChunk } from '../tsdb/chunks/decode.ts'
 import { compactBlocks } from '../tsdb/compact/merge.ts'
-import type { Bucket } from './bucket.ts'
-import { downsampleBlock, joinCoarseBlocks } from './coarse-blocks.ts'
+import type { Bucket } from './buckets/bucket.ts'
+import { downsampleBlock, joinCoarseBlocks } from './downsampling/coarse-blocks.ts'
 import type { CompactionJob } from './compaction-plan.ts'
-import { decodeParts, downsampledEncoding } from './downsampled.ts'
-import { uploadBlock } from './upload-block.ts'
+import { decodeParts, downsampledEncoding } from './downsampling/downsampled.ts'
+import { uploadBlock } from './blocks/upload.ts'
 
 const copiedAtOnceBytes = 8 << 20
 const cacheBytes = 8 << 20

@@ -1,6 +1,6 @@
 // Finds superseded blocks of a bucket: those whose sources are all in another block with the same labels and resolution. Compaction leaves them behind for some days.
 // Source: thanos pkg/block/fetcher.go, DefaultDeduplicateFilter.
-import type { HistoryBlock } from './block-description.ts'
+import type { HistoryBlock } from './blocks/description.ts'
 
 /** The blocks that are not superseded, in their order. */
 export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock[] {

@@ -3,7 +3,7 @@
 import { PromhiveError } from '../base/errors.ts'
 import type { Disk, DiskFile } from '../ports/disk.ts'
 import { pageBytes, type PagedFiles } from '../tsdb/block/pages.ts'
-import type { ByteRange } from './bucket.ts'
+import type { ByteRange } from './buckets/bucket.ts'
 
 /** Thrown by readers when bytes are missing; the fetcher catches it and fetches them. */
 export class MissingBytes extends Error {

@@ -2,7 +2,7 @@
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { Places } from '../base/places.ts'
-import type { Bucket, ByteRange } from './bucket.ts'
+import type { Bucket, ByteRange } from './buckets/bucket.ts'
 import { type FetchedFile, type FetchedFiles, MissingBytes } from './fetched-files.ts'
 import { inParallel } from './in-parallel.ts'
 

@@ -2,7 +2,7 @@
 import type { Histogram } from '../model/histogram.ts'
 import { labelsKey, type Labels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
-import { endAt, joinCounters } from './counters.ts'
+import { endAt, joinCounters } from './downsampling/counters.ts'
 import { chosen } from './replicas.ts'
 import { thinOut, type LookedAt } from './thinning.ts'
 import { mergeInto } from '../tsdb/query/merged-source.ts'

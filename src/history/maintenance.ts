@@ -5,12 +5,12 @@
 import { messageOf } from '../base/errors.ts'
 import { printLabels, type Labels } from '../model/labels.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
-import { cleanUp, markExpired, markForDeletion, markForNoCompaction, markForNoDownsampling } from './block-marks.ts'
+import { cleanUp, markExpired, markForDeletion, markForNoCompaction, markForNoDownsampling } from './blocks/marks.ts'
 import { blockOfOtherCompactor, dueJobs, overlappingRuns, ownEntries, type CompactionJob } from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorParts } from './compactor.ts'
 import { overlaps } from './overview.ts'
-import { removeBlock } from './remove-block.ts'
-import { keepAll, Resolutions, type HistoryRetention } from './resolutions.ts'
+import { removeBlock } from './blocks/remove.ts'
+import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
 
 const restMs = 3_600_000
 const triesMax = 3

@@ -1,7 +1,7 @@
 // Summary of a bucket by server and resolution, for the status page.
 import type { HistoryGroup } from '../../protocols/http/history-answers.ts'
 import { labelsKey, labelsToObject, printLabels, type Labels } from '../model/labels.ts'
-import type { HistoryBlock } from './block-description.ts'
+import type { HistoryBlock } from './blocks/description.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'
 
 /** Groups of the blocks that queries read: this server's first, then by labels and resolution. */

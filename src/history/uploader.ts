@@ -6,10 +6,10 @@ import type { Clock } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import { blockNames, deleteBlock } from '../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
-import { sourceNumber } from './block-description.ts'
-import type { Bucket } from './bucket.ts'
-import { removeBlock } from './remove-block.ts'
-import { uploadBlock } from './upload-block.ts'
+import { sourceNumber } from './blocks/description.ts'
+import type { Bucket } from './buckets/bucket.ts'
+import { removeBlock } from './blocks/remove.ts'
+import { uploadBlock } from './blocks/upload.ts'
 
 /** The complete blocks in the bucket, and the sources of those with samples of this server. */
 export type Uploaded = Readonly<{ names: ReadonlySet<string>; sources: ReadonlySet<number> }>

@@ -1,7 +1,7 @@
 // Dashboards in ConfigMaps, which other charts provide for the sidecar of Grafana's chart. They are found by the same label, and their folder by the same annotation.
 import { kubernetesAccess, type Access } from '../discovery/kubernetes/access.ts'
 import { Collection, type RawObject } from '../discovery/kubernetes/collection.ts'
-import type { DiscoveryPorts } from '../discovery/mechanisms/mechanism.ts'
+import type { DiscoveryPorts } from '../discovery/mechanism.ts'
 import { defaultHttpClientOptions } from '../model/http-options.ts'
 
 export type DashboardMapOptions = Readonly<{

@@ -4,7 +4,7 @@ import { quote } from '../model/labels.ts'
 import { formatFloatE, formatFloatG } from '../model/number-text.ts'
 import type { Span } from './ast.ts'
 import { calendarOf } from './functions/calendar.ts'
-import { printPosition } from './parse.ts'
+import { printPosition } from './parse/parse.ts'
 
 type Level = 'warning' | 'info'
 

@@ -1,6 +1,6 @@
 // Estimates what a query would cost without evaluating it, by running its leaves on a few of their series.
-import type { Leaf } from './leaf.ts'
-import type { Plan } from './plan-node.ts'
+import type { Leaf } from './leaf/leaf.ts'
+import type { Plan } from './plan/node.ts'
 
 /** Series of each selector that are read for an estimate. */
 const sampledMax = 50

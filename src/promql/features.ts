@@ -2,7 +2,7 @@
 
 import type { PromqlFeatures } from './ast.ts'
 import { functionSignatures } from './functions/signatures.ts'
-import { aggregateWords, modifierWords } from './lex-token.ts'
+import { aggregateWords, modifierWords } from './lex/token.ts'
 
 /** Reads names of --enable-feature, and ignores those that do not concern PromQL. */
 export function promqlFeatures(names: Iterable<string>): PromqlFeatures {

@@ -13,7 +13,7 @@ import { JsonBytes, readyText, sampleBytesMax, writeSample } from '../model/json
 import { formatFloatF } from '../model/number-text.ts'
 import type { Budget } from './budget.ts'
 import type { QueryValue } from './result.ts'
-import type { RawSeries } from './leaf.ts'
+import type { RawSeries } from './leaf/leaf.ts'
 import type { Steps } from './steps.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
 

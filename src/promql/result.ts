@@ -2,7 +2,7 @@
 import type { Histogram } from '../model/histogram.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
-import type { Grid, RawSeries } from './leaf.ts'
+import type { Grid, RawSeries } from './leaf/leaf.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
 
 export type QueryValue =

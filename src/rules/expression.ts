@@ -1,6 +1,6 @@
 import { PromhiveError } from '../base/errors.ts'
 import type { Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
-import { parseExpr, printProblem } from '../promql/parse.ts'
+import { parseExpr, printProblem } from '../promql/parse/parse.ts'
 import { printExpr } from '../promql/print.ts'
 
 /** A rule's expression: its syntax tree, and the text that is sent as a query and shown to users. */

@@ -2,7 +2,7 @@
 import type { WorkerPort } from '../ports/compute.ts'
 import { nodeClock } from '../ports/node/clock.ts'
 import { nodeDisk } from '../ports/node/disk.ts'
-import { nodeHttp } from '../ports/node/http.ts'
+import { nodeHttp } from '../ports/node/http/http.ts'
 import { nodeKeys } from '../ports/node/keys.ts'
 import type { HistorySetup } from '../../actors/history/protocol.ts'
 import { startHistory } from '../../actors/history/worker.ts'

@@ -4,7 +4,7 @@
 // with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
 import { cpuOf } from '../support/cpu.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'

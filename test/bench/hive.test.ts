@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { cpuByThread, cpuOf } from '../support/cpu.ts'
 import { Exporter } from '../support/exporter.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { ServerHome, type Server, type ServerOptions } from '../support/server.ts'
 

@@ -2,13 +2,13 @@
 // is compared, so that a faster answer is still the same answer.
 import { expect, it } from 'vitest'
 import { Budget, plan, runQuery } from '../../src/promql/engine.ts'
-import { parseExpr, allFeatures } from '../../src/promql/parse.ts'
+import { parseExpr, allFeatures } from '../../src/promql/parse/parse.ts'
 import { compileMatchers } from '../../src/model/matching.ts'
 import { labelsFromObject, labelValue, type Labels } from '../../src/model/labels.ts'
 import type { SeriesSource } from '../../src/model/samples.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
-import { encodeQueryValue } from '../support/query-results.ts'
+import { encodeQueryValue } from '../support/promql/query-results.ts'
 
 const large = process.env['BENCH'] === '1'
 const instances = large ? 200 : 4

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import type { Bucket } from '../../src/history/bucket.ts'
+import type { Bucket } from '../../src/history/buckets/bucket.ts'
 import type { HttpClientOptions } from '../../src/model/http-options.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../src/ports/simulated/http.ts'
-import { gcsHost } from '../support/gcs-host.ts'
-import { bucketOf, testPorts } from '../support/objstore.ts'
+import { gcsHost } from '../support/buckets/gcs-host.ts'
+import { bucketOf, testPorts } from '../support/buckets/objstore.ts'
 import { bucketConformance } from './bucket.ts'
 
 /** A machine in Google's cloud, whose metadata server is `metadata`. */

@@ -1,16 +1,16 @@
 // Buckets of the other clouds that Thanos knows, each on a small copy of its service.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { uploadOf, type Bucket } from '../../src/history/bucket.ts'
-import { objstoreConfigOf, openBucket } from '../../src/history/open-bucket.ts'
+import { uploadOf, type Bucket } from '../../src/history/buckets/bucket.ts'
+import { objstoreConfigOf, openBucket } from '../../src/history/buckets/open.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { nodeKeys } from '../../src/ports/node/keys.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedNetwork, type HostHandler } from '../../src/ports/simulated/http.ts'
-import { ociHost } from '../support/oci-host.ts'
-import { testPorts } from '../support/objstore.ts'
-import { s3Host } from '../support/s3-host.ts'
-import { swiftHost } from '../support/swift-host.ts'
+import { ociHost } from '../support/buckets/oci-host.ts'
+import { testPorts } from '../support/buckets/objstore.ts'
+import { s3Host } from '../support/buckets/s3-host.ts'
+import { swiftHost } from '../support/buckets/swift-host.ts'
 import { bucketConformance } from './bucket.ts'
 
 const pair = nodeKeys().newPair()

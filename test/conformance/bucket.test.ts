@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { DirectoryBucket } from '../../src/history/directory-bucket.ts'
+import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
-import type { Bucket } from '../../src/history/bucket.ts'
+import type { Bucket } from '../../src/history/buckets/bucket.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../src/ports/simulated/http.ts'
-import { bucketOf, s3Yaml, testPorts } from '../support/objstore.ts'
-import { s3Host, type S3Host } from '../support/s3-host.ts'
+import { bucketOf, s3Yaml, testPorts } from '../support/buckets/objstore.ts'
+import { s3Host, type S3Host } from '../support/buckets/s3-host.ts'
 import { bucketConformance } from './bucket.ts'
 
 function onS3(yaml: string): { bucket: Bucket; host: S3Host } {

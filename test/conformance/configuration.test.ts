@@ -8,7 +8,7 @@ import { loadConfig } from '../../src/config/prometheus-config.ts'
 import type { LoadOptions } from '../../src/config/prometheus-config.ts'
 import { parseRuleFile } from '../../src/config/rule-files.ts'
 import { utf8Bytes } from '../../src/base/bytes.ts'
-import { stableFeatures } from '../../src/promql/parse.ts'
+import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { conformanceFolder } from '../support/conformance.ts'
 
 const folder = conformanceFolder()

@@ -11,8 +11,8 @@ import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { ServedAnswer, ServedRequest } from '../../src/ports/simulated/http.ts'
 import { discoveredLabels } from '../../src/scrape/target.ts'
 import { memoryFiles } from '../support/config-files.ts'
-import { discoveryBench } from '../support/discovery.ts'
-import { KubernetesApi, type KubernetesObject } from '../support/kubernetes-api.ts'
+import { discoveryBench } from '../support/discovery/discovery.ts'
+import { KubernetesApi, type KubernetesObject } from '../support/kubernetes/api.ts'
 
 const folder = process.env['DISCOVERY_ANSWERS'] ?? ''
 /** Folders below one, by a pattern. */

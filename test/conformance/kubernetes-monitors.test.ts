@@ -10,7 +10,7 @@ import { discoverySections } from '../../src/discovery/open.ts'
 import { derive, type Derived } from '../../src/monitors/derive.ts'
 import { monitorKinds, readResource, type KeyOf, type MonitorKind } from '../../src/monitors/resource.ts'
 import { globalSection, whyUnselected, type PrometheusSpec } from '../../src/monitors/settings.ts'
-import { allFeatures } from '../../src/promql/parse.ts'
+import { allFeatures } from '../../src/promql/parse/parse.ts'
 import { ruleChecks } from '../../src/server/prometheus/rule-checks.ts'
 
 const folder = process.env['KUBERNETES_MONITORS'] ?? ''

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { runScript, type RunnerOptions } from '../../src/promql/promqltest/runner.ts'
-import { ownScripts, upstreamFolder, upstreamScripts } from '../support/promql-scripts.ts'
+import { ownScripts, upstreamFolder, upstreamScripts } from '../support/promql/scripts.ts'
 
 function failuresOf(path: string, options: RunnerOptions): string[] {
   const { evals, problem } = runScript(readFileSync(path, 'utf8'), options)

@@ -1,8 +1,8 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import type { CheckIo } from '../../src/cli/tool/check-io.ts'
+import type { CheckIo } from '../../src/cli/tool/check/io.ts'
 import { testRules } from '../../src/cli/tool/test-rules.ts'
-import { stableFeatures } from '../../src/promql/parse.ts'
+import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { conformanceFolder } from '../support/conformance.ts'
 
 // The rule unit tests of Prometheus' own promtool: which pass, and which are meant to fail.

@@ -2,7 +2,7 @@
 // One node is taken off the network for a while, another is killed: what was acknowledged is on all of them afterwards.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { ContainerHive } from '../support/container-hive.ts'
+import { ContainerHive } from '../support/hive/containers.ts'
 import { until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 

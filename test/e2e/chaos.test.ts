@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { refusal } from '../../src/cli/chaos/named.ts'
 import { Network } from '../../src/cli/chaos/network.ts'
-import { natsMissing } from '../support/nats-server.ts'
+import { natsMissing } from '../support/nats/server.ts'
 import { Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 

@@ -1,11 +1,11 @@
 // Real processes with the arguments and files that the chart renders. LONG=1 starts an installation for every pair of the main values.
 import bcrypt from 'bcryptjs'
 import { describe, expect, it } from 'vitest'
-import { mergeValues } from '../../src/cli/tool/helm-values.ts'
+import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
 import { serverCertificate, serverKey } from '../support/certificates.ts'
-import { startPods } from '../support/chart-pods.ts'
-import { helmMissing, render } from '../support/helm.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { startPods } from '../support/kubernetes/chart-pods.ts'
+import { helmMissing, render } from '../support/kubernetes/helm.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 
 const hive = (nodes, copies, nats) => ({ server: { replicaCount: nodes }, hive: { enabled: true, copies, nats } })

@@ -3,9 +3,9 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { isMap, mergeValues } from '../../src/cli/tool/helm-values.ts'
+import { isMap, mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
-import { argsOf, chartDirectory, helmMissing, named, podOf, render, small } from '../support/helm.ts'
+import { argsOf, chartDirectory, helmMissing, named, podOf, render, small } from '../support/kubernetes/helm.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 
 const directory = temporaryDirectory()

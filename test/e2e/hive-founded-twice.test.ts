@@ -1,8 +1,8 @@
 // The steps of docs/hive.md for a new node that has founded its own hive, because the servers were empty and no member was running.
 import { cpSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
-import { natsNode } from '../support/nats-hive.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsNode } from '../support/nats/hive.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome } from '../support/server.ts'

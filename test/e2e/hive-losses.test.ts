@@ -2,9 +2,9 @@
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterAll, describe, expect, it } from 'vitest'
-import { natsMissing, startNats, type NatsServers } from '../support/nats-server.ts'
+import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
-import { AlertNotes, Writer } from '../support/hive-load.ts'
+import { AlertNotes, Writer } from '../support/hive/load.ts'
 import { Exporter } from '../support/exporter.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { cpuOf } from '../support/cpu.ts'
-import { AlertNotes, Targets, Writer } from '../support/hive-load.ts'
-import { natsMissing, startNats, type NatsServers } from '../support/nats-server.ts'
+import { AlertNotes, Targets, Writer } from '../support/hive/load.ts'
+import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 

@@ -1,7 +1,7 @@
 // `promhive cluster status` against a real nats-server without room.
 import { expect, it, onTestFinished } from 'vitest'
-import { natsNode } from '../support/nats-hive.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsNode } from '../support/nats/hive.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, Process, until } from '../support/processes.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 

@@ -2,7 +2,7 @@
 // acknowledged, before, on the way and behind.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { natsMissing, startNats, type NatsServers } from '../support/nats-server.ts'
+import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'

@@ -3,7 +3,7 @@
 import { afterAll, expect, it } from 'vitest'
 import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'
-import { natsMissing } from '../support/nats-server.ts'
+import { natsMissing } from '../support/nats/server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
 

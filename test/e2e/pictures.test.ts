@@ -6,7 +6,7 @@ import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { buildUi } from '../../src/cli/build/ui.ts'
 import { Exporter } from '../support/exporter.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
 import { node, program, root, ServerHome, type Server } from '../support/server.ts'
 

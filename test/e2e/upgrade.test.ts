@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync }
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it } from 'vitest'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'

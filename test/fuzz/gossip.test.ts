@@ -5,8 +5,8 @@ import { encodeMessage, encodePacket, versions, type Message } from '../../proto
 import { encodePushPull, encodeStreamMessage } from '../../protocols/memberlist/streams.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { roundsOf, seedOf } from '../support/fuzz.ts'
-import { GossipWorld, gossipPort } from '../support/gossip-world.ts'
-import { draft } from '../support/shared-state.ts'
+import { GossipWorld, gossipPort } from '../support/alertmanager/gossip-world.ts'
+import { draft } from '../support/alertmanager/shared-state.ts'
 
 const runs = roundsOf(1_500)
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { allFeatures, parseExpr, parseMetricSelector, printProblem, stableFeatures } from '../../src/promql/parse.ts'
+import { allFeatures, parseExpr, parseMetricSelector, printProblem, stableFeatures } from '../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../src/promql/pretty.ts'
 import { printExpr } from '../../src/promql/print.ts'
 import { roundsOf } from '../support/fuzz.ts'

@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
-import { nodeHttp } from '../../src/ports/node/http.ts'
+import { nodeHttp } from '../../src/ports/node/http/http.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { bucketConformance } from '../conformance/bucket.ts'
-import { azuriteAccount, azuriteMissing, startAzurite } from '../support/azurite.ts'
-import { azureYaml, bucketOf, testPorts } from '../support/objstore.ts'
+import { azuriteAccount, azuriteMissing, startAzurite } from '../support/buckets/azurite.ts'
+import { azureYaml, bucketOf, testPorts } from '../support/buckets/objstore.ts'
 
 describe.skipIf(azuriteMissing !== '')(`azurite${azuriteMissing === '' ? '' : ` (${azuriteMissing})`}`, () => {
   let azurite: Awaited<ReturnType<typeof startAzurite>>

@@ -14,7 +14,7 @@ import { nodeRandom } from '../../src/ports/node/random.ts'
 import { nodeSockets } from '../../src/ports/node/sockets.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { caCertificate, serverCertificate, serverKey } from '../support/certificates.ts'
-import { draft, openNotifications, openSilences } from '../support/shared-state.ts'
+import { draft, openNotifications, openSilences } from '../support/alertmanager/shared-state.ts'
 
 /** Debian's name for it; ALERTMANAGER names another. */
 const program = process.env['ALERTMANAGER'] ?? 'prometheus-alertmanager'

@@ -6,7 +6,7 @@ import { nodeClock } from '../../src/ports/node/clock.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { nodeRandom } from '../../src/ports/node/random.ts'
 import { joinHive } from '../../src/server/hive/join.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { temporaryDirectory, until } from '../support/processes.ts'
 
 describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' : ` (${natsMissing})`}`, () => {

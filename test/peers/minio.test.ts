@@ -4,12 +4,12 @@ import { connect, createServer } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
-import { nodeHttp } from '../../src/ports/node/http.ts'
-import { uploadOf, type Bucket } from '../../src/history/bucket.ts'
+import { nodeHttp } from '../../src/ports/node/http/http.ts'
+import { uploadOf, type Bucket } from '../../src/history/buckets/bucket.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { bucketConformance } from '../conformance/bucket.ts'
-import { minioMissing, startMinio, type Minio } from '../support/minio.ts'
-import { bucketOf, s3Yaml, testPorts } from '../support/objstore.ts'
+import { minioMissing, startMinio, type Minio } from '../support/buckets/minio.ts'
+import { bucketOf, s3Yaml, testPorts } from '../support/buckets/objstore.ts'
 
 describe.skipIf(minioMissing !== '')(`minio${minioMissing === '' ? '' : ` (${minioMissing})`}`, () => {
   let minio: Minio

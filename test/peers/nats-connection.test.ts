@@ -9,9 +9,9 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { Secret } from '../../src/base/secret.ts'
 import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../support/certificates.ts'
-import { natsAccounts } from '../support/nats-accounts.ts'
-import { natsNode, newHive } from '../support/nats-hive.ts'
-import { natsMissing, startNats, type NatsServerOptions } from '../support/nats-server.ts'
+import { natsAccounts } from '../support/nats/accounts.ts'
+import { natsNode, newHive } from '../support/nats/hive.ts'
+import { natsMissing, startNats, type NatsServerOptions } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 
 const { path: directory, remove } = temporaryDirectory()

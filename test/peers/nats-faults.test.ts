@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest'
 import type { NatsHive } from '../../cluster/nats/hive.ts'
 import { hiveNames } from '../../cluster/nats/names.ts'
 import type { LogRecord } from '../../cluster/ports.ts'
-import { natsNode, newHive } from '../support/nats-hive.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsNode, newHive } from '../support/nats/hive.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 
 const shard = 1

@@ -6,8 +6,8 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { NatsLink } from '../../cluster/nats/link.ts'
 import type { NatsOptions } from '../../cluster/nats/options.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { natsOptions, newHive } from '../support/nats-hive.ts'
-import { natsMissing, startNats } from '../support/nats-server.ts'
+import { natsOptions, newHive } from '../support/nats/hive.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { missingPrograms, temporaryDirectory, until } from '../support/processes.ts'
 
 const missing = natsMissing || missingPrograms('openssl')

@@ -11,8 +11,8 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
 import { Server, ServerHome } from '../support/server.ts'
-import { readAll, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { readAll, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const missing = missingPrograms('prometheus')
 const long = process.env['LONG'] === '1'

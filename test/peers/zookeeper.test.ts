@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openMechanism } from '../../src/discovery/open.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
-import { discoveryBench, targetsOf } from '../support/discovery.ts'
+import { discoveryBench, targetsOf } from '../support/discovery/discovery.ts'
 import { until } from '../support/processes.ts'
-import { missingZookeeper, Zookeeper } from '../support/zookeeper.ts'
+import { missingZookeeper, Zookeeper } from '../support/discovery/zookeeper.ts'
 
 const member = (host: string, port = 80): string => JSON.stringify({ serviceEndpoint: { host, port }, status: 'ALIVE' })
 

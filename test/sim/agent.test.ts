@@ -12,7 +12,7 @@ import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
 import { Roles } from '../../src/server/prometheus/roles.ts'
 import { settingsOf } from '../../src/server/prometheus/settings.ts'
 import { memoryFiles } from '../support/config-files.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 it('an agent sends exemplars where remote write asks for them', async () => {
   const flags = ['--agent', '--config.file=/prometheus.yml', '--storage.agent.path=/data']

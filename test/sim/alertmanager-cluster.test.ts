@@ -1,8 +1,8 @@
-// Three or five Alertmanagers in virtual time, with faults drawn from a seed: test/support/alertmanager-lives.ts.
+// Three or five Alertmanagers in virtual time, with faults drawn from a seed: test/support/alertmanager/lives.ts.
 // SIM_SEED=17 runs one seed and prints what was told. LONG=1 runs thousands.
 import { expect, it } from 'vitest'
-import { mistakes } from '../support/alertmanager-cluster.ts'
-import { live } from '../support/alertmanager-lives.ts'
+import { mistakes } from '../support/alertmanager/cluster.ts'
+import { live } from '../support/alertmanager/lives.ts'
 
 const one = process.env['SIM_SEED']
 const seeds = one !== undefined ? [Number(one)] : Array.from({ length: process.env['LONG'] === '1' ? 5000 : 50 }, (_, i) => i)

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { openSeries, readAll, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 const hour = 3_600_000

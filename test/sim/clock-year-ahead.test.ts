@@ -17,10 +17,10 @@ import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../src/tsdb/head/head.ts'
-import { HiveBucket } from '../support/hive-bucket.ts'
-import { runningHive } from '../support/running-hive.ts'
-import { everything, openSeries, readAll, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { HiveBucket } from '../support/hive/bucket.ts'
+import { runningHive } from '../support/hive/running.ts'
+import { everything, openSeries, readAll, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 const day = 86_400_000

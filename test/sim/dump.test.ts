@@ -8,10 +8,10 @@ import { SampleColumns } from '../../src/model/samples.ts'
 import type { Disk } from '../../src/ports/disk.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { viewLog } from '../../cluster/embedded/log-open.ts'
-import { readSelector, ToolDatabase } from '../../src/cli/tool/tsdb-database.ts'
-import { live } from '../support/storage-lives.ts'
-import { StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage-world.ts'
+import { readSelector, ToolDatabase } from '../../src/cli/tool/tsdb/database.ts'
+import { live } from '../support/storage/lives.ts'
+import { StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_800_000
 const small = { ...smallWorld, walSegmentBytes: 1 << 10, headSegmentBytes: 96, headResidentBytes: 192 }

@@ -4,8 +4,8 @@ import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
-import { openSeries, readAll, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 

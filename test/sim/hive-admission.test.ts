@@ -1,6 +1,6 @@
 // A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole hive.
 import { expect, it } from 'vitest'
-import { runningHive } from '../support/running-hive.ts'
+import { runningHive } from '../support/hive/running.ts'
 
 const timeout = 60_000
 

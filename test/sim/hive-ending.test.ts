@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { evaluationMs, intervalMs } from '../../src/server/simulation/configuration.ts'
-import { runningHive } from '../support/running-hive.ts'
+import { runningHive } from '../support/hive/running.ts'
 
 const names = ['a', 'b', 'c']
 const stepsOf = (times) => times.slice(1).map((time, i) => time - times[i])

@@ -8,7 +8,7 @@ import { labelValue } from '../../src/model/labels.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { clients, Workload } from '../../src/server/simulation/workload.ts'
-import { HiveBucket } from '../support/hive-bucket.ts'
+import { HiveBucket } from '../support/hive/bucket.ts'
 
 const seeds = Number(process.env['RUNS'] ?? 1)
 const first = Number(process.env['SEED'] ?? 1)

@@ -8,7 +8,7 @@ import { alertmanagers, hosts } from '../../src/server/simulation/configuration.
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
-import { runningHive } from '../support/running-hive.ts'
+import { runningHive } from '../support/hive/running.ts'
 
 const names = ['a', 'b', 'c']
 const apart = (world, name, isCut) => names.forEach((other) => world.network.partition(other, name, isCut))

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
-import { runningHive } from '../support/running-hive.ts'
+import { runningHive } from '../support/hive/running.ts'
 
 const names = ['a', 'b', 'c']
 const written = [{ name: '__name__', kind: '=', value: 'written' }]

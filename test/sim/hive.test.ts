@@ -5,7 +5,7 @@ import { laterKinds } from '../../src/server/simulation/faults.ts'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes.ts'
 import { absencesPlan, planOf, planOfLength } from '../../src/server/simulation/plan.ts'
-import { found } from '../support/found-faults.ts'
+import { found } from '../support/hive/found-faults.ts'
 
 const isLong = process.env['LONG'] === '1'
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 8))

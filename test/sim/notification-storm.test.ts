@@ -1,6 +1,6 @@
 // Hundreds of groups at a time for receivers that are slow or have a limit: everybody hears of everything once, and nobody waits for somebody else.
 import { expect, it } from 'vitest'
-import { AlertmanagerCluster } from '../support/alertmanager-cluster.ts'
+import { AlertmanagerCluster } from '../support/alertmanager/cluster.ts'
 
 type Storm = { groups: number; peers?: number; peerTimeoutMs?: number; lastsMs: number }
 

@@ -7,9 +7,9 @@ import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
 import { nodeConfiguration } from '../../src/server/simulation/configuration.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { ownScripts, upstreamScripts } from '../support/promql-scripts.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
-import { runStored, type Write } from '../support/stored-scripts.ts'
+import { ownScripts, upstreamScripts } from '../support/promql/scripts.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { runStored, type Write } from '../support/promql/stored-scripts.ts'
 
 const chunkRangeMs = 7_200_000
 /** Hints of native histograms depend on where chunks end, so chunks have their usual size. */

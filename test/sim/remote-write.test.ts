@@ -12,7 +12,7 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../src/ports/simulated/http.ts'
 import { memoryFiles } from '../support/config-files.ts'
 import { RecordingAppender } from '../support/remote-write.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const receiverOf = (appender: RecordingAppender, nowMs: () => number): WriteReceiver =>
   new WriteReceiver({

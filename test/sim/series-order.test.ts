@@ -7,9 +7,9 @@ import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelsFromObject, labelValue } from '../../src/model/labels.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { allFeatures } from '../../src/promql/parse.ts'
+import { allFeatures } from '../../src/promql/parse/parse.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 

@@ -14,7 +14,7 @@ import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import { questions } from '../../protocols/bus/control.ts'
 import { memoryFiles } from '../support/config-files.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const parsed = parseServeFlags(['--config.file=/prometheus.yml', '--storage.tsdb.path=/data'], { program: 'p', version: 'v' })
 if (parsed.kind !== 'flags') throw new Error('flags')

@@ -11,7 +11,7 @@ import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/dis
 import type { Storage } from '../../src/server/storage/storage.ts'
 import type { QueryRequest } from '../../actors/query/query-protocol.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { StorageWorld, type WorldOptions } from '../support/storage-world.ts'
+import { StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const long = process.env['LONG'] === '1'
 const hourMs = 3_600_000

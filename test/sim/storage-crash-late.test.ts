@@ -1,5 +1,5 @@
 // As storage-crash.test.ts, with samples that come out of order: even seeds take them.
-import { crashPointsMin, livesAndCrashes } from '../support/storage-lives.ts'
+import { crashPointsMin, livesAndCrashes } from '../support/storage/lives.ts'
 
 const seeds = Array.from({ length: process.env['LONG'] === '1' ? 100 : 7 }, (_, i) => i * 2 + 2)
 

@@ -1,6 +1,6 @@
 // The whole storage of a machine that stops at any operation of its disk: what was acknowledged is there again, nothing else is.
 import { expect, it } from 'vitest'
-import { crashEverywhere, crashPointsMin, livesAndCrashes } from '../support/storage-lives.ts'
+import { crashEverywhere, crashPointsMin, livesAndCrashes } from '../support/storage/lives.ts'
 
 const seeds = Array.from({ length: process.env['LONG'] === '1' ? 100 : 8 }, (_, i) => i * 2 + 1)
 

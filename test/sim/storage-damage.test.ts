@@ -4,8 +4,8 @@ import { seededRng, type Rng } from '../../src/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { openSeries, readAll, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']

@@ -6,9 +6,9 @@ import type { Storage } from '../../src/server/storage/storage.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { openSeries, readAll, StorageModel } from '../support/storage-model.ts'
+import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage-world.ts'
+import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']

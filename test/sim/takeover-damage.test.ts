@@ -7,9 +7,9 @@ import { decompressors } from '../../src/server/storage/decompressors.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { takeOver, type Takeover } from '../../src/server/storage/takeover.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { PrometheusDirectory } from '../support/prometheus-directory.ts'
-import { openSeries, readAll, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld } from '../support/storage-world.ts'
+import { PrometheusDirectory } from '../support/storage/prometheus-directory.ts'
+import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 const options = { ...smallWorld, chunkRangeMs: 7_200_000 }

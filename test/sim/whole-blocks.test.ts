@@ -6,8 +6,8 @@ import { readMeta, type BlockMeta } from '../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../src/tsdb/block/reader.ts'
 import { planWholeBlocks, wholeBlockNames } from '../../src/tsdb/compact/whole-blocks.ts'
-import { openSeries, StorageModel } from '../support/storage-model.ts'
-import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage-world.ts'
+import { openSeries, StorageModel } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 const rangeMs = 240_000

@@ -18,8 +18,8 @@ import {
   type ToWorker,
 } from '../../actors/storage-shard/shared/worker-protocol.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
-import { everything } from '../support/storage-model.ts'
-import { smallWorld } from '../support/storage-world.ts'
+import { everything } from '../support/storage/model.ts'
+import { smallWorld } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_800_000
 const shards = [0, 1]

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
 
@@ -46,6 +47,15 @@ const long: Readonly<Record<string, string>> = {}
 it('files are small', () => {
   const broken = sourceFiles().filter(({ path, text }) => text.split('\n').length > 600 && !(path in long) && !path.startsWith('test/'))
   expect(broken.map(({ path, text }) => `${path}: ${text.split('\n').length} lines`)).toEqual([])
+})
+
+it('folders are small, except for lists of plugins', () => {
+  const plugins = ['src/discovery/mechanisms', 'src/alerting/receivers/integrations']
+  const source = sourceFiles().filter(({ path }) => !path.startsWith('test/') || path.startsWith('test/support/'))
+  const broken = Array.from(Map.groupBy(source, ({ path }) => posix.dirname(path))).filter(
+    ([folder, files]) => files.length >= 40 && !plugins.includes(folder),
+  )
+  expect(broken.map(([folder, files]) => `${folder}: ${files.length} files`)).toEqual([])
 })
 
 it('names say what is inside', () => {

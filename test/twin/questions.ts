@@ -1,9 +1,9 @@
 // What the twin test asks both servers after each event.
 import type { Rng } from '../../src/base/rng.ts'
 import { compileMatchers } from '../../src/model/matching.ts'
-import { parseMetricSelector } from '../../src/promql/parse.ts'
-import { randomQuery } from '../support/promql-cases.ts'
-import { randomHistogramQuery } from '../support/promql-histogram-cases.ts'
+import { parseMetricSelector } from '../../src/promql/parse/parse.ts'
+import { randomQuery } from '../support/promql/cases.ts'
+import { randomHistogramQuery } from '../support/promql/histogram-cases.ts'
 import { seriesKey } from '../support/query-responses.ts'
 import { hour, minute, type History, type Series } from './history.ts'
 import { isVersion3 } from './reference.ts'

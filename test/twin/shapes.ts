@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Rng } from '../../src/base/rng.ts'
-import { startNats, type NatsServers } from '../support/nats-server.ts'
+import { startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 import { hour } from './history.ts'

@@ -1,10 +1,10 @@
 // Types of values that only receivers have: URLs of web servers, secret URLs, templates.
 import { Secret } from '../../base/secret.ts'
 import { quote } from '../../model/labels.ts'
-import { httpClientConfig } from '../../config/http-client.ts'
-import { always, bool, field, filePath, optional, secret, struct, text } from '../../config/schema.ts'
-import type { Field, Report, Schema } from '../../config/schema.ts'
-import { parseGoUrl, redactUrl } from '../../config/url.ts'
+import { httpClientConfig } from '../../schema/http-client.ts'
+import { always, bool, field, filePath, optional, secret, struct, text } from '../../schema/schema.ts'
+import type { Field, Report, Schema } from '../../schema/schema.ts'
+import { parseGoUrl, redactUrl } from '../../schema/url.ts'
 
 /** The problem with the URL of a web server, or null. @see alertmanager config/common ParseURL */
 function webUrlProblem(address: string): string | null {

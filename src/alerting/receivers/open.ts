@@ -2,7 +2,7 @@
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { toHttpClientOptions } from '../../config/http-client.ts'
+import { toHttpClientOptions } from '../../schema/http-client.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Notification, Receiver, SendResult } from '../notification.ts'
 import type { Templates } from '../templates/templates.ts'

@@ -1,7 +1,7 @@
 // The parts that receivers need, and the type of an integration: a function that makes one attempt and throws a SendFailure if it fails.
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Report, Schema } from '../../config/schema.ts'
+import type { Report, Schema } from '../../schema/schema.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'

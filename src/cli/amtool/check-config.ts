@@ -5,9 +5,9 @@ import type { Templates } from '../../alerting/templates/templates.ts'
 import { Secret } from '../../base/secret.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../config/problem.ts'
+import { printProblem } from '../../schema/problem.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { CheckIo } from '../tool/check-io.ts'
+import type { CheckIo } from '../tool/check/io.ts'
 import { sampleNotification, templatesOf } from './templates.ts'
 
 /** @returns the number of failed checks. */

@@ -6,7 +6,7 @@ import { fail, list, object, text, type Shape } from '../../base/shape.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import type { Http } from '../../ports/http.ts'
 import { serverOf } from '../tool/api-client.ts'
-import type { CheckIo } from '../tool/check-io.ts'
+import type { CheckIo } from '../tool/check/io.ts'
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual?: boolean }>
 export type SilenceToPost = Readonly<{

@@ -2,7 +2,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../config/problem.ts'
+import { printProblem } from '../../schema/problem.ts'
 import type { Status } from './client.ts'
 import type { Session } from './session.ts'
 

@@ -4,7 +4,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { readGoDuration } from '../../model/go-duration.ts'
-import { nodeHttp } from '../../ports/node/http.ts'
+import { nodeHttp } from '../../ports/node/http/http.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { toolIo, toolPorts } from '../tool/tool-io.ts'
 import type { ToolIo } from '../tool/tool-io.ts'

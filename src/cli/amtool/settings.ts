@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { PromhiveError, messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { parseYaml } from '../../yaml/tree.ts'
-import type { CheckIo } from '../tool/check-io.ts'
+import type { CheckIo } from '../tool/check/io.ts'
 
 /** The user's file comes before that of the machine. Debian's package has both in other places. */
 export function settingsFiles(

@@ -9,7 +9,7 @@ import type { Told } from '../../alerting/templates/data.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { CheckIo } from '../tool/check-io.ts'
+import type { CheckIo } from '../tool/check/io.ts'
 import type { Session } from './session.ts'
 import { readTemplateData } from './template-data.ts'
 

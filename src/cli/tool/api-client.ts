@@ -4,12 +4,12 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { parseRfc3339 } from '../../api/prometheus/time-text.ts'
 import { parseHttpClientConfig } from '../../config/http-client-file.ts'
-import { printProblem } from '../../config/problem.ts'
+import { printProblem } from '../../schema/problem.ts'
 import { defaultHttpClientOptions, type HttpClientOptions } from '../../model/http-options.ts'
 import { parseGoFloat } from '../../model/number-text.ts'
 import type { Http, HttpClient } from '../../ports/http.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
-import type { CheckIo } from './check-io.ts'
+import type { CheckIo } from './check/io.ts'
 
 export type ApiAnswer = Readonly<{ data: unknown; warnings: readonly string[] }>
 export type ApiServer = Readonly<{

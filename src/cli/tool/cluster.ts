@@ -6,7 +6,7 @@ import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-
 import { tellGone } from '../../../actors/hive/gone-news.ts'
 import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
-import { exitCodes, type ExitCode } from './check-io.ts'
+import { exitCodes, type ExitCode } from './check/io.ts'
 import { sleep, toolPorts, type ToolIo } from './tool-io.ts'
 
 const askAgainMs = 1_000

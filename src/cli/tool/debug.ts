@@ -6,7 +6,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Http } from '../../ports/http.ts'
 import { checkProfile } from '../../../protocols/pprof/profile.ts'
-import { exitCodes, type CheckIo, type ExitCode } from './check-io.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
 export type DebugIo = Pick<CheckIo, 'print' | 'printError'> & Readonly<{ http: Http; write(name: string, bytes: Uint8Array): void }>
 export type DebugSubject = 'pprof' | 'metrics' | 'all'

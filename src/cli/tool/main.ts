@@ -9,11 +9,11 @@ import { parseDuration, printDuration } from '../../model/duration.ts'
 import type { MatchKind } from '../../model/matcher.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { promqlFeatures } from '../../promql/features.ts'
-import type { Bucket } from '../../history/bucket.ts'
+import type { Bucket } from '../../history/buckets/bucket.ts'
 import type { Catalog } from '../../history/catalog.ts'
-import type { BucketPorts } from '../../history/bucket-requests.ts'
+import type { BucketPorts } from '../../history/buckets/requests.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
-import { exitCodes } from './check-io.ts'
+import { exitCodes } from './check/io.ts'
 import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
 import { clusterCommands } from './cluster.ts'
@@ -96,7 +96,7 @@ function commands(io: ToolIo, ended: (code: number) => void): Command {
     program,
     'chart-values <file>',
     "Converts values of the Helm chart kube-prometheus-stack to values of Promhive's chart, and lists those without a counterpart.",
-    async (file: string) => (await import('./chart-values.ts')).chartValues(file, io),
+    async (file: string) => (await import('./chart/chart-values.ts')).chartValues(file, io),
   )
   debugCommands(group(program, 'debug', 'Fetches profiles and metrics of a server into debug.tar.gz.'), verb, io)
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
@@ -119,7 +119,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     'config <files...>',
     'Checks configuration files and the files that they refer to.',
     async (files: string[], flags: CheckFlags) => {
-      const { checkConfig } = await import('./check-config.ts')
+      const { checkConfig } = await import('./check/config.ts')
       const lookbackDeltaMs = check.opts<Record<string, number>>()['query.lookbackDelta']!
       return checkConfig(files, { ...flags, lookbackDeltaMs, features: features() }, io)
     },
@@ -130,28 +130,28 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--ignore-unknown-fields', 'accept unknown keys in rule files', false)
     .option('--agent', 'check for agent mode', false)
   verb(check, 'rules [files...]', 'Checks rule files, or standard input.', async (files: string[], flags: CheckFlags) => {
-    const { checkRules } = await import('./check-rules.ts')
+    const { checkRules } = await import('./check/rules.ts')
     return checkRules(files, { ...flags, features: features() }, io)
   })
     .option('--lint <names>', 'checks, separated by commas: all, none, duplicate-rules', 'duplicate-rules')
     .option('--lint-fatal', 'exit with status 3 if a lint check fails', false)
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
-    (await import('./check-web-config.ts')).checkWebConfig(files, io),
+    (await import('./check/web-config.ts')).checkWebConfig(files, io),
   )
   verb(check, 'metrics', 'Checks an exposition on standard input: `curl -s http://host:9100/metrics | promhive tool check metrics`.', async (flags: MetricsFlags) =>
-    (await import('./check-metrics.ts')).checkMetrics(flags, io)) // prettier-ignore
+    (await import('./check/metrics.ts')).checkMetrics(flags, io)) // prettier-ignore
     .option('--extended', 'print the number of series of each metric', false)
     .addOption(new Option('--lint <names>', 'additional checks').choices(['all', 'none']).default('all'))
     .addOption(new Option('--format <format>', 'format of the exposition').choices(['auto', 'text', 'openmetrics']).default('auto'))
   verb(check, 'service-discovery <file> <job>', 'Shows the targets that a job of a configuration discovers, before and after relabeling.', async (file: string, jobName: string, flags: { timeout: number }) => {
-    const { checkServiceDiscovery } = await import('./check-service-discovery.ts')
+    const { checkServiceDiscovery } = await import('./check/service-discovery.ts')
     return checkServiceDiscovery({ configFile: file, jobName, timeoutMs: flags.timeout }, io, discoveryPorts())
   }) // prettier-ignore
     .option('--timeout <duration>', 'how long to wait for answers', readDuration, 30_000)
   for (const what of ['healthy', 'ready'] as const) {
     verb(check, what, `Asks a server whether it is ${what}.`, async (flags: { url: string; 'http.config.file': string }) => {
-      const { checkServer } = await import('./check-server.ts')
+      const { checkServer } = await import('./check/server.ts')
       return checkServer(what, { url: flags.url, httpConfigFile: flags['http.config.file'] }, io, http)
     })
       .option('--url <url>', 'the server', 'http://localhost:9090')
@@ -291,14 +291,14 @@ function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
 function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => PromqlFeatures, io: ToolIo): void {
   const path = 'data/'
   verb(tsdb, 'list', 'Lists blocks.', async (directory: string | undefined, flags: { humanReadable: boolean }) => {
-    const { listBlocks } = await import('./tsdb-list.ts')
+    const { listBlocks } = await import('./tsdb/list.ts')
     listBlocks(disk, directory ?? path, flags, io.print)
     return exitCodes.success
   })
     .argument('[directory]', `data directory, default ${path}`)
     .option('-r, --human-readable', 'print times and sizes in a readable format', false)
   verb(tsdb, 'analyze', 'Shows churn, cardinality and the utilization of chunks.', async (directory: string | undefined, blockId: string | undefined, flags: AnalyzeFlags) => {
-    const { analyzeTsdb } = await import('./tsdb-analyze.ts')
+    const { analyzeTsdb } = await import('./tsdb/analyze.ts')
     analyzeTsdb(disk, directory ?? path, { ...flags, blockId: blockId ?? '' }, io.print)
     return exitCodes.success
   }) // prettier-ignore
@@ -314,7 +314,7 @@ function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => P
       name === 'dump' ? 'Prints samples.' : 'Prints samples as OpenMetrics, without native histograms and stale markers.',
       async (directory: string | undefined, flags: DumpFlags) => {
         const [{ dumpTsdb, dumpOpenMetrics }, { decompressors }] = await Promise.all([
-          import('./tsdb-dump.ts'),
+          import('./tsdb/dump.ts'),
           import('../../server/storage/decompressors.ts'),
         ])
         const options = { minTimeMs: flags.minTime, maxTimeMs: flags.maxTime, match: flags.match }
@@ -333,7 +333,7 @@ function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => P
   }
   const bench = group(tsdb, 'bench', 'Measures the storage.')
   verb(bench, 'write', 'Writes simulated scrapes into a new storage.', async (file: string | undefined, flags: BenchFlags) => {
-    const [{ benchWrite }, { openBenchStorage }] = await Promise.all([import('./tsdb-bench.ts'), import('./bench-storage.ts')])
+    const [{ benchWrite }, { openBenchStorage }] = await Promise.all([import('./tsdb/bench.ts'), import('./tsdb/bench-storage.ts')])
     await benchWrite(
       { metrics: flags.metrics, scrapes: flags.scrapes },
       {
@@ -363,7 +363,7 @@ function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => P
     return { humanReadable, quiet, maxBlockMs: maxBlockDuration, asGiven: allowIncompatibleBlockDuration }
   }
   verb(create, 'openmetrics <file>', 'Reads an OpenMetrics text.', async (file: string, directory: string | undefined, flags: { label: string[] }) => {
-    const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./tsdb-create-blocks.ts')
+    const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./tsdb/create-blocks.ts')
     const options = { ...shared(), outputDirectory: directory ?? path, labels: flags.label.map(readLabelFlag) }
     createBlocksFromOpenMetrics(textFile(file), options, { disk, newUlid, print: io.print, progress: progressOf(io) })
     return exitCodes.success
@@ -371,7 +371,7 @@ function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => P
     .argument('[directory]', `directory for the blocks, default ${path}`)
     .addOption(new Option('--label <name=value>', 'label of every series; may be repeated').argParser(gather).default([], 'none'))
   verb(create, 'rules <files...>', 'Evaluates recording rules over a past time range on a server.', async (files: string[], flags: CreateRulesFlags) => {
-    const { createFromRules } = await import('./create-from-rules.ts')
+    const { createFromRules } = await import('./tsdb/create-from-rules.ts')
     return createFromRules(files, { ...shared(), ...flags, httpConfigFile: flags['http.config.file'], features: features() }, io)
   }) // prettier-ignore
     .option('--url <url>', 'URL of the server with the data', 'http://localhost:9090')
@@ -395,9 +395,9 @@ function promqlCommands(promql: Command, verb: Verb, group: Group, features: () 
       return exitCodes.failure
     }
     const [{ parseExpr, printProblem }, { prettyExpr }, { deleteMatchers, setMatcher }] = await Promise.all([
-      import('../../promql/parse.ts'),
+      import('../../promql/parse/parse.ts'),
       import('../../promql/pretty.ts'),
-      import('../../promql/parse-edit.ts'),
+      import('../../promql/parse/edit.ts'),
     ])
     const { expr, problems } = parseExpr(text, features())
     if (expr === null || problems.length > 0) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))

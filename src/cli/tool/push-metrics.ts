@@ -10,7 +10,7 @@ import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
 import { encodeWriteV1, encodeWriteV2, type SentMetadata, type SentSeries } from '../../../protocols/remote/write-encode.ts'
 import { statusText } from '../../scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
-import { exitCodes, type CheckIo, type ExitCode } from './check-io.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
 export type PushOptions = Readonly<{
   url: string

@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts'
 import { pushTo } from '../../base/multi-map.ts'
 import { parseGoFloat } from '../../model/number-text.ts'
 import { ApiClient, readTime, secondsText, type ApiServer } from './api-client.ts'
-import { exitCodes, type ExitCode } from './check-io.ts'
+import { exitCodes, type ExitCode } from './check/io.ts'
 import { labelSetText, metricText, type QueryIo } from './query.ts'
 
 export type AnalyzeOptions = Readonly<{

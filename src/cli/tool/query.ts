@@ -6,7 +6,7 @@ import { formatFloatF, formatFloatG, parseGoFloat } from '../../model/number-tex
 import type { Http } from '../../ports/http.ts'
 import { escapeJson } from '../../template/json.ts'
 import { ApiClient, readNamedTime, secondsText, type ApiAnswer, type ApiServer } from './api-client.ts'
-import { exitCodes, type CheckIo, type ExitCode } from './check-io.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
 export type QueryFormat = 'promql' | 'json'
 

@@ -1,8 +1,8 @@
 // Parses files with unit tests for rules. Every problem has a position. Source: prometheus cmd/promtool/unittest.go.
 import { parseRfc3339 } from '../../api/prometheus/time-text.ts'
-import type { ConfigProblem } from '../../config/problem.ts'
-import { Reader, bool, duration, field, float, labelSet, list, map, struct, text } from '../../config/schema.ts'
-import type { ValueOf } from '../../config/schema.ts'
+import type { ConfigProblem } from '../../schema/problem.ts'
+import { Reader, bool, duration, field, float, labelSet, list, map, struct, text } from '../../schema/schema.ts'
+import type { ValueOf } from '../../schema/schema.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml } from '../../yaml/tree.ts'
 import { quote } from '../../model/labels.ts'

@@ -1,10 +1,10 @@
 // The file of --cluster.tls-config: certificates for both sides of connections between peers. Source: alertmanager cluster/tls_config.go.
 import type { TlsOptions } from '../../model/http-options.ts'
 import { parseYaml } from '../../yaml/tree.ts'
-import { tlsConfig, toTlsOptions } from '../http-client.ts'
-import type { ConfigProblem } from '../problem.ts'
+import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
+import type { ConfigProblem } from '../../schema/problem.ts'
 import { directoryOf } from '../config-files.ts'
-import { field, optional, Reader, struct } from '../schema.ts'
+import { field, optional, Reader, struct } from '../../schema/schema.ts'
 import { checkTls, tlsServerConfig, type WebConfigChecks } from '../web-config.ts'
 
 const clusterTlsConfig = struct('cluster.TLSTransportConfig', {

@@ -6,11 +6,11 @@ import {
   type WebhookOutputOptions,
 } from '../../alerting/events/output.ts'
 import { quote } from '../../model/labels.ts'
-import { tlsConfig, toHttpClientOptions, toTlsOptions, type HttpClientValue } from '../http-client.ts'
+import { tlsConfig, toHttpClientOptions, toTlsOptions, type HttpClientValue } from '../../schema/http-client.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import { commonFields, secretUrl } from '../../alerting/receivers/fields.ts'
-import { bool, duration, field, filePath, int, list, struct, text } from '../schema.ts'
-import type { ValueOf } from '../schema.ts'
+import { bool, duration, field, filePath, int, list, struct, text } from '../../schema/schema.ts'
+import type { ValueOf } from '../../schema/schema.ts'
 
 const fileOutput = struct(
   'eventrecorder.plain',

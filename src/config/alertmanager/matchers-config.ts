@@ -4,8 +4,8 @@ import { readMatchers, printMatcher, sortMatchers, type MatcherMode } from '../.
 import { isLegacyLabelName, quote } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileAlertMatcher } from '../../alerting/matching/compile.ts'
-import { list, map, text } from '../schema.ts'
-import type { Schema } from '../schema.ts'
+import { list, map, text } from '../../schema/schema.ts'
+import type { Schema } from '../../schema/schema.ts'
 
 /** How names and matchers are parsed. `warn` is called for texts that have another meaning, or are invalid, in the newer syntax. */
 export type MatcherReading = Readonly<{ mode: MatcherMode; warn: (message: string) => void }>

@@ -4,8 +4,8 @@ import type { InhibitRuleOptions } from '../../alerting/muting/inhibition.ts'
 import type { RouteOptions } from '../../alerting/routing/route.ts'
 import { quote } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
-import { always, bool, duration, field, list, map, nullableList, optional, struct, text } from '../schema.ts'
-import type { Reader, Schema, StructSchema, ValueOf } from '../schema.ts'
+import { always, bool, duration, field, list, map, nullableList, optional, struct, text } from '../../schema/schema.ts'
+import type { Reader, Schema, StructSchema, ValueOf } from '../../schema/schema.ts'
 import { allMatchers, matcherList, matchMap, matchRegexMap, type MatcherReading } from './matchers-config.ts'
 
 /** A route in the form of the file. */

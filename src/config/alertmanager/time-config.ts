@@ -1,8 +1,8 @@
 // `time_intervals` of alertmanager.yml, and its older name `mute_time_intervals`. Source: alertmanager timeinterval/timeinterval.go.
 import { isLocation, type InclusiveRange, type TimeInterval } from '../../alerting/muting/time-intervals.ts'
-import { FlowList } from '../dump.ts'
-import { always, field, list, nullableList, optional, struct, text } from '../schema.ts'
-import type { Schema, ValueOf } from '../schema.ts'
+import { FlowList } from '../../schema/dump.ts'
+import { always, field, list, nullableList, optional, struct, text } from '../../schema/schema.ts'
+import type { Schema, ValueOf } from '../../schema/schema.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const months = ['january', 'february', 'march', 'april', 'may', 'june', 'july', 'august', 'september', 'october', 'november', 'december']

@@ -1,8 +1,8 @@
 // The two kinds of requests to AWS' services: forms with XML answers, and JSON.
-import { keyed, type Meta } from '../mechanisms/meta-labels.ts'
-import { parseJson, type Api } from '../mechanisms/api.ts'
-import { readXml, type Xml } from '../mechanisms/xml.ts'
-import { formHeaders, type AwsAccount } from './account.ts'
+import { keyed, type Meta } from '../meta-labels.ts'
+import { parseJson, type Api } from '../../cloud/api.ts'
+import { readXml, type Xml } from '../../cloud/xml.ts'
+import { formHeaders, type AwsAccount } from '../../cloud/aws.ts'
 
 type Service = Readonly<{ service: string; endpoint: string }>
 

@@ -1,6 +1,6 @@
 // Converts elements of an answer to labels. The labels' names are derived from those in the API: `DBName` is `db_name`.
-import { readNames, type Meta } from '../mechanisms/meta-labels.ts'
-import type { Xml } from '../mechanisms/xml.ts'
+import { readNames, type Meta } from '../meta-labels.ts'
+import type { Xml } from '../../cloud/xml.ts'
 
 /** Labels for the elements with these names, as in `fieldsOf`. */
 export function metaOf(element: Xml, names: string, start = ''): Meta {

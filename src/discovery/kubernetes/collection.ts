@@ -12,7 +12,7 @@ import { parseJsonText } from '../../base/text-file.ts'
 import { BodyStream } from '../../ports/body-buffer.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { HttpClient } from '../../ports/http.ts'
-import { pause } from '../mechanisms/pause.ts'
+import { pause } from '../../ports/pause.ts'
 import { LineReader } from './json-lines.ts'
 
 /** The fields that every object of the API has. */

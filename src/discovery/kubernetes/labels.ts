@@ -1,6 +1,6 @@
 // The meta labels of all Kubernetes objects: name, labels and annotations. Source: prometheus discovery/kubernetes.
 import { labelsFrom, type Labels } from '../../model/labels.ts'
-import { sanitized, targetLabels as metaLabels, type Meta } from '../mechanisms/meta-labels.ts'
+import { sanitized, targetLabels as metaLabels, type Meta } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 
 export const prefix = '__meta_kubernetes_'

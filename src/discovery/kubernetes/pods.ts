@@ -1,6 +1,6 @@
 // Pods, for the roles pod, endpoints and endpointslice. Source: prometheus discovery/kubernetes/pod.go.
 import type { Labels } from '../../model/labels.ts'
-import { hostPort } from '../mechanisms/meta-labels.ts'
+import { hostPort } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { controllerOf, objectLabels, prefix, targetLabels, type Owner, type Pair } from './labels.ts'
 

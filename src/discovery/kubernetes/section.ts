@@ -1,6 +1,6 @@
 // The section `kubernetes_sd_configs`. Source: prometheus discovery/kubernetes.
-import { isDefaultHttpClient } from '../../config/http-client.ts'
-import { always, bool, field, filePath, list, oneOf, struct, text, url } from '../../config/schema.ts'
+import { isDefaultHttpClient } from '../../schema/http-client.ts'
+import { always, bool, field, filePath, list, oneOf, struct, text, url } from '../../schema/schema.ts'
 import { quote } from '../../model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
 

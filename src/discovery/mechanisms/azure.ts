@@ -1,13 +1,14 @@
 // Virtual machines of Azure, including those in scale sets. Source: prometheus discovery/azure.
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { always, duration, field, int, secret, text } from '../../config/schema.ts'
+import { always, duration, field, int, secret, text } from '../../schema/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
-import { type AzureAccount, azureLogin } from '../azure/login.ts'
+import { type AzureAccount, azureLogin } from '../../cloud/azure.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { type Api, listIn, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels } from './meta-labels.ts'
+import { type Api, listIn } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, targetLabels } from '../meta-labels.ts'
 
 const methods = ['OAuth', 'ManagedIdentity', 'SDK', 'WorkloadIdentity']
 

@@ -1,12 +1,13 @@
 // Droplets and database clusters of DigitalOcean. Source: prometheus discovery/digitalocean.
 import { appendAll } from '../../base/append-all.ts'
-import { always, duration, int, oneOf, type Schema } from '../../config/schema.ts'
+import { always, duration, int, oneOf, type Schema } from '../../schema/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { type Api, listIn, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from './meta-labels.ts'
+import { type Api, listIn } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
 
 const role = oneOf(['droplets', 'databases'], (name) => `unknown DigitalOcean SD role ${quote(name)}`)
 

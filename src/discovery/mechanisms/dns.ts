@@ -1,12 +1,12 @@
 // Targets from DNS records, with one group per name. Source: prometheus discovery/dns.
 import { messageOf } from '../../base/errors.ts'
-import { always, duration, field, int, list, text } from '../../config/schema.ts'
+import { always, duration, field, int, list, text } from '../../schema/schema.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import type { Resolver } from '../../ports/resolver.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { refreshing } from './refresh.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { refreshing } from '../refresh.ts'
 
 const section = discoverySection('dns', {
   fields: {

@@ -1,12 +1,12 @@
 // Containers of a Docker engine: a target for each published or exposed TCP port in each network. Source: prometheus discovery/moby/docker.go.
-import { address, always, bool, duration, int, list, text } from '../../config/schema.ts'
-import { parseGoUrl } from '../../config/url.ts'
+import { address, always, bool, duration, int, list, text } from '../../schema/schema.ts'
+import { parseGoUrl } from '../../schema/url.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, nameValues, type OptionsOf, withHttp } from '../section.ts'
-import { pollingApi } from './api.ts'
-import { DockerEngine, engineHttp } from './docker-engine.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from './meta-labels.ts'
+import { pollingApi } from '../polling-api.ts'
+import { DockerEngine, engineHttp } from '../docker-engine.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('docker', {
   goType: 'moby.DockerSDConfig',

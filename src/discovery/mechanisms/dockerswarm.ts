@@ -1,12 +1,13 @@
 // Services, tasks and nodes of a Docker swarm. Source: prometheus discovery/moby.
-import { address, always, duration, int, list, text } from '../../config/schema.ts'
-import { parseGoUrl } from '../../config/url.ts'
+import { address, always, duration, int, list, text } from '../../schema/schema.ts'
+import { parseGoUrl } from '../../schema/url.ts'
 import type { Labels } from '../../model/labels.ts'
 import { checkHttpClient, discoverySection, nameValues, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { type Api, pollingApi } from './api.ts'
-import { DockerEngine, engineHttp } from './docker-engine.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from './meta-labels.ts'
+import type { Api } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import { DockerEngine, engineHttp } from '../docker-engine.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = discoverySection('dockerswarm', {
   goType: 'moby.DockerSwarmSDConfig',

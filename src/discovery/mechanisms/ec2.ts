@@ -2,14 +2,15 @@
 import { metaOf } from '../aws/fields.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../aws/account.ts'
+import { AwsAccount } from '../../cloud/aws.ts'
 import { askForXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
 import { filters, machineFields } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { hostPort, listed, targetLabels } from './meta-labels.ts'
-import type { Xml } from './xml.ts'
+import { allPages } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { hostPort, listed, targetLabels } from '../meta-labels.ts'
+import type { Xml } from '../../cloud/xml.ts'
 
 const section = httpSection('ec2', {
   goType: 'aws.EC2SDConfig',

@@ -4,15 +4,16 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../aws/account.ts'
+import { AwsAccount } from '../../cloud/aws.ts'
 import { askForJson, askForXml, numbered, tagged, xmlTags } from '../aws/calls.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, type Api, listOf, pollingApi } from './api.ts'
+import { allPages, type Api, listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
 import { ec2Version } from './ec2.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, targetLabels, type Meta } from './meta-labels.ts'
-import type { Xml } from './xml.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, targetLabels, type Meta } from '../meta-labels.ts'
+import type { Xml } from '../../cloud/xml.ts'
 
 const section = httpSection('ecs', {
   goType: 'aws.ECSSDConfig',

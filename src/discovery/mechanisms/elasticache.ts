@@ -1,15 +1,16 @@
 // Caches of ElastiCache: serverless ones, and the nodes of clusters. Source: prometheus discovery/aws/elasticache.go; API version 2015-02-02.
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../aws/account.ts'
+import { AwsAccount } from '../../cloud/aws.ts'
 import { askForXml, tagged, xmlTags } from '../aws/calls.ts'
 import { metaOf } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { hostPort, type Meta, targetLabels } from './meta-labels.ts'
-import type { Xml } from './xml.ts'
+import { allPages } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { hostPort, type Meta, targetLabels } from '../meta-labels.ts'
+import type { Xml } from '../../cloud/xml.ts'
 
 const section = httpSection('elasticache', {
   goType: 'aws.ElasticacheSDConfig',

@@ -3,15 +3,15 @@
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
-import { always, duration, field, filePath, list } from '../../config/schema.ts'
+import { always, duration, field, filePath, list } from '../../schema/schema.ts'
 import { quote, withLabel } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import type { Timer } from '../../ports/clock.ts'
 import type { Watch } from '../../ports/watcher.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import { glob } from './glob.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { parseTargetGroups } from './target-file.ts'
+import { glob } from '../glob.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { parseTargetGroups } from '../target-file.ts'
 
 const pattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
 

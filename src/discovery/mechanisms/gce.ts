@@ -1,12 +1,13 @@
 // Instances of Google Compute Engine. Source: prometheus discovery/gce.
 import { appendAll } from '../../base/append-all.ts'
-import { always, duration, field, int, text } from '../../config/schema.ts'
+import { always, duration, field, int, text } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
-import { googleLogin } from '../google/login.ts'
+import { googleLogin } from '../../cloud/google.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import { listOf, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, keyed, listed, targetLabels } from './meta-labels.ts'
+import { listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, keyed, listed, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('gce', {
   fields: {

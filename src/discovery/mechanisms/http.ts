@@ -1,14 +1,14 @@
 // Target groups from an HTTP endpoint: JSON, status 200, Content-Type application/json. Source: prometheus discovery/http.
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
-import { address, always, duration, field } from '../../config/schema.ts'
+import { address, always, duration, field } from '../../schema/schema.ts'
 import { withLabel } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import { shownUrl } from '../../ports/http-request.ts'
 import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { refreshing } from './refresh.ts'
-import { parseTargetGroups } from './target-file.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { refreshing } from '../refresh.ts'
+import { parseTargetGroups } from '../target-file.ts'
 
 const section = httpSection('http', {
   fields: withHttp({}, { refresh_interval: field(duration(), 60_000), url: always(address()) }),

@@ -1,11 +1,12 @@
 // Servers of an IONOS data center. Source: prometheus discovery/ionos.
 import { appendAll } from '../../base/append-all.ts'
-import { always, duration, int, text } from '../../config/schema.ts'
+import { always, duration, int, text } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listIn, listOf, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, listed, targetLabels } from './meta-labels.ts'
+import { listIn, listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('ionos', {
   fields: withHttp({ datacenter_id: always(text()) }, { refresh_interval: always(duration(), 60_000), port: always(int(), 80) }),

@@ -19,8 +19,8 @@ import { readIngress, readService, type Ingress, type Service } from '../kuberne
 import { WorkQueue } from '../kubernetes/work-queue.ts'
 import { labelsFrom } from '../../model/labels.ts'
 import { type KubernetesDiscovery, type KubernetesRole, section } from '../kubernetes/section.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { merged } from './meta-labels.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { merged } from '../meta-labels.ts'
 
 /** The type of objects in each collection. */
 type Objects = {

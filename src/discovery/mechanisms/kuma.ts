@@ -1,14 +1,15 @@
 // Data planes of Kuma's meshes, as the control plane assigns them for monitoring. The server answers when something has changed, or after `fetch_timeout`.
 // Source: prometheus discovery/xds, envoyproxy.io "REST-JSON polling subscriptions".
 import { PromhiveError } from '../../base/errors.ts'
-import { address, duration, field, text } from '../../config/schema.ts'
-import { parseGoUrl } from '../../config/url.ts'
+import { address, duration, field, text } from '../../schema/schema.ts'
+import { parseGoUrl } from '../../schema/url.ts'
 import { printDuration } from '../../model/duration.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { type Api, listOf, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { keyed, merged, targetLabels } from './meta-labels.ts'
+import { type Api, listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { keyed, merged, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('kuma', {
   goType: 'xds.KumaSDConfig',

@@ -1,12 +1,13 @@
 // Tasks of apps on Marathon, with a target for each port. Source: prometheus discovery/marathon.
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { address, duration, field, filePath, list, secret } from '../../config/schema.ts'
+import { address, duration, field, filePath, list, secret } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listIn, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { hostPort, keyed, targetLabels } from './meta-labels.ts'
+import { listIn } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('marathon', {
   fields: withHttp(

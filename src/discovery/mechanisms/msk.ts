@@ -1,12 +1,13 @@
 // Brokers and controllers of MSK's Kafka clusters, with a target for each endpoint. Source: prometheus discovery/aws/msk.go; API version 2018-11-14.
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../aws/account.ts'
+import { AwsAccount } from '../../cloud/aws.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, listOf, parseJson, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from './meta-labels.ts'
+import { allPages, listOf, parseJson } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('msk', {
   goType: 'aws.MSKSDConfig',

@@ -1,10 +1,11 @@
 // Services in Nomad's own registry. Source: prometheus discovery/nomad.
-import { address, always, bool, duration, field, text } from '../../config/schema.ts'
+import { address, always, bool, duration, field, text } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listOf, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from './meta-labels.ts'
+import { listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('nomad', {
   fields: withHttp(

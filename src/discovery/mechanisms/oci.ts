@@ -3,16 +3,17 @@
 //   compartments, recursively ─▶ instances, attachments of cards ─▶ cards until the primary one
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { turns } from '../../base/turns.ts'
-import { always, duration, field, filePath, int, list, secret, text } from '../../config/schema.ts'
+import { always, duration, field, filePath, int, list, secret, text } from '../../schema/schema.ts'
 import { printDuration } from '../../model/duration.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { formatFloatF } from '../../model/number-text.ts'
-import { OciLogin } from '../oci/login.ts'
-import { ociUrl } from '../oci/regions.ts'
+import { OciLogin } from '../../cloud/oci.ts'
+import { ociUrl } from '../../cloud/oci-regions.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { allPages, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, listed, targetLabels } from './meta-labels.ts'
+import { allPages } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('oci', {
   fields: withHttp(

@@ -1,12 +1,12 @@
 // Instances, hypervisors and load balancers of an OpenStack region. Source: prometheus discovery/openstack.
-import { tlsConfig, toTlsOptions } from '../../config/http-client.ts'
-import { address, always, bool, duration, field, int, oneOf, secret, text } from '../../config/schema.ts'
+import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
+import { address, always, bool, duration, field, int, oneOf, secret, text } from '../../schema/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
-import { type Cloud, openstackLogin } from '../openstack/login.ts'
+import { type Cloud, openstackLogin } from '../../cloud/openstack.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import { pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels } from './meta-labels.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, targetLabels } from '../meta-labels.ts'
 
 const role = oneOf(['hypervisor', 'instance', 'loadbalancer'], (name) => `unknown OpenStack SD role ${quote(name)}`)
 

@@ -1,12 +1,13 @@
 // Virtual machines of OUTSCALE. Requests are signed as for AWS. Source: prometheus discovery/outscale, docs.outscale.com "ReadVms".
 import { signRequest } from '../../base/sigv4.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { address, always, duration, field, filePath, int, secret, text } from '../../config/schema.ts'
+import { address, always, duration, field, filePath, int, secret, text } from '../../schema/schema.ts'
 import { tagged } from '../aws/calls.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, listIn, patiently, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { hostPort, targetLabels } from './meta-labels.ts'
+import { allPages, listIn, patiently } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { hostPort, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('outscale', {
   fields: withHttp(

@@ -1,13 +1,14 @@
 // Dedicated and virtual private servers of OVHcloud, with its signed API. Source: prometheus discovery/ovhcloud, github.com/ovh/go-ovh.
 import { hexOf, sha1 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { always, duration, secret, text } from '../../config/schema.ts'
+import { always, duration, secret, text } from '../../schema/schema.ts'
 import { cloudHttpClientOptions } from '../../model/http-options.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import { listOf, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, merged, targetLabels } from './meta-labels.ts'
+import { listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, merged, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('ovhcloud', {
   fields: {

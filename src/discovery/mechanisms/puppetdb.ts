@@ -1,12 +1,13 @@
 // The resources in the answer to a PuppetDB query, each as a target. Source: prometheus discovery/puppetdb.
 import { PromhiveError } from '../../base/errors.ts'
 import { parseJsonText } from '../../base/text-file.ts'
-import { address, always, bool, duration, field, int, text } from '../../config/schema.ts'
+import { address, always, bool, duration, field, int, text } from '../../schema/schema.ts'
 import { formatFloatG } from '../../model/number-text.ts'
 import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listOf, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, listed, sanitized, targetLabels } from './meta-labels.ts'
+import { listOf } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, listed, sanitized, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('puppetdb', {
   fields: withHttp(

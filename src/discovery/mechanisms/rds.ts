@@ -1,15 +1,16 @@
 // Databases of RDS in clusters. Source: prometheus discovery/aws/rds.go; API version 2014-10-31.
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
-import { AwsAccount } from '../aws/account.ts'
+import { AwsAccount } from '../../cloud/aws.ts'
 import { askForXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
 import { metaOf } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency, filters } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { hostPort, type Meta, targetLabels } from './meta-labels.ts'
-import type { Xml } from './xml.ts'
+import { allPages } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { hostPort, type Meta, targetLabels } from '../meta-labels.ts'
+import type { Xml } from '../../cloud/xml.ts'
 
 const section = httpSection('rds', {
   goType: 'aws.RDSSDConfig',

@@ -1,11 +1,12 @@
 // Instances and bare-metal servers of Scaleway. Source: prometheus discovery/scaleway.
 import { appendAll } from '../../base/append-all.ts'
-import { address, always, duration, field, filePath, int, list, oneOf, secret, text } from '../../config/schema.ts'
+import { address, always, duration, field, filePath, int, list, oneOf, secret, text } from '../../schema/schema.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
-import { type Api, listIn, parseJson, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from './meta-labels.ts'
+import { type Api, listIn, parseJson } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
 
 const role = oneOf(['instance', 'baremetal'], (name) => `unknown role ${quote(name)}`)
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i

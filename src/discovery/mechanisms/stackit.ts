@@ -1,14 +1,15 @@
 // Servers of a STACKIT project. Source: prometheus discovery/stackit, docs.api.eu01.stackit.cloud "IaaS API".
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText, decodeText } from '../../base/text-file.ts'
-import { address, always, duration, field, int, secret, text } from '../../config/schema.ts'
-import { parseGoUrl } from '../../config/url.ts'
+import { address, always, duration, field, int, secret, text } from '../../schema/schema.ts'
+import { parseGoUrl } from '../../schema/url.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listIn, parseJson, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, keyed, targetLabels } from './meta-labels.ts'
+import { listIn, parseJson } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, keyed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('stackit', {
   fields: withHttp(

@@ -1,9 +1,9 @@
 // `static_configs`: targets in the configuration itself.
-import { always, field, labelSet, list, struct, text, type ValueOf } from '../../config/schema.ts'
+import { always, field, labelSet, list, struct, text, type ValueOf } from '../../schema/schema.ts'
 import { labelsFrom, labelsFromObject } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import type { DiscoverySection, OptionsOf } from '../section.ts'
-import type { Mechanism } from './mechanism.ts'
+import type { Mechanism } from '../mechanism.ts'
 
 const group = struct('struct { Targets []string "yaml:\\"targets\\""; Labels model.LabelSet "yaml:\\"labels\\"" }', {
   targets: always(list(text())),

@@ -1,10 +1,11 @@
 // Containers and compute nodes of Triton, from its Container Monitor. Source: prometheus discovery/triton.
-import { tlsConfig, toTlsOptions } from '../../config/http-client.ts'
-import { always, duration, field, int, list, text } from '../../config/schema.ts'
+import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
+import { always, duration, field, int, list, text } from '../../schema/schema.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
-import { listIn, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, listed, targetLabels } from './meta-labels.ts'
+import { listIn } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, listed, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('triton', {
   fields: {

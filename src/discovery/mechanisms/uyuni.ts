@@ -1,12 +1,13 @@
 // Exporters on systems that Uyuni or SUSE Manager monitors, from its XML-RPC API. Source: prometheus discovery/uyuni.
 import { PromhiveError } from '../../base/errors.ts'
-import { address, always, duration, field, secret, text } from '../../config/schema.ts'
-import { parseGoUrl } from '../../config/url.ts'
+import { address, always, duration, field, secret, text } from '../../schema/schema.ts'
+import { parseGoUrl } from '../../schema/url.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { type Api, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { targetLabels } from './meta-labels.ts'
-import { readXml, type Xml } from './xml.ts'
+import type { Api } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { targetLabels } from '../meta-labels.ts'
+import { readXml, type Xml } from '../../cloud/xml.ts'
 
 const section = httpSection('uyuni', {
   fields: withHttp(

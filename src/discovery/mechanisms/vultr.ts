@@ -1,10 +1,11 @@
 // Instances of Vultr. Source: prometheus discovery/vultr.
-import { always, duration, int } from '../../config/schema.ts'
+import { always, duration, int } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { listIn, pollingApi } from './api.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { fieldsOf, hostPort, listed, targetLabels } from './meta-labels.ts'
+import { listIn } from '../../cloud/api.ts'
+import { pollingApi } from '../polling-api.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { fieldsOf, hostPort, listed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('vultr', {
   fields: withHttp({}, { refresh_interval: always(duration(), 60_000), port: always(int(), 80) }),

@@ -6,14 +6,14 @@
 //          └── the connection is lost: targets are kept until all nodes have been read again
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText, parseJsonText } from '../../base/text-file.ts'
-import { always, duration, field, list, type Report, text } from '../../config/schema.ts'
+import { always, duration, field, list, type Report, text } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import type { Found } from '../zookeeper/tree.ts'
-import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
-import { hostPort, keyed, targetLabels } from './meta-labels.ts'
-import { pause } from './pause.ts'
+import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
+import { pause } from '../../ports/pause.ts'
 
 const fields = { servers: always(list(text())), paths: always(list(text())), timeout: field(duration(), 10_000) }
 const check =

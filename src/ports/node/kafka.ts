@@ -2,8 +2,8 @@
 import type { Broker, Producer } from '@platformatic/kafka'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { KafkaFailure, KafkaProducer, KafkaProducerOptions, KafkaRecord } from '../kafka.ts'
-import { CredentialFiles } from './http-files.ts'
-import { TlsSource } from './http-tls.ts'
+import { CredentialFiles } from './http/files.ts'
+import { TlsSource } from './http/tls.ts'
 
 // Naming the exports lets the bundler leave out the library's consumer and schema registry
 const load = async () => {

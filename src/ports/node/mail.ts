@@ -5,8 +5,8 @@ import type { SMTPConnectionCustomAuthContext, SMTPConnectionSendInfo } from 'no
 import { PromhiveError, messageOf } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Mail, MailServer, OutgoingMail } from '../mail.ts'
-import { CredentialFiles } from './http-files.ts'
-import { TlsSource, rootsOf } from './http-tls.ts'
+import { CredentialFiles } from './http/files.ts'
+import { TlsSource, rootsOf } from './http/tls.ts'
 
 const load = async () => {
   const [smtp, mime, addresses] = await Promise.all([

@@ -22,11 +22,11 @@ import {
   type Stream,
   type TlsServing,
 } from '../sockets.ts'
-import { dial } from './http-dial.ts'
-import { failureReason } from './http-errors.ts'
-import { CredentialFiles } from './http-files.ts'
-import { machineNames } from './http-lookup.ts'
-import { TlsSource } from './http-tls.ts'
+import { dial } from './http/dial.ts'
+import { failureReason } from './http/errors.ts'
+import { CredentialFiles } from './http/files.ts'
+import { machineNames } from './http/lookup.ts'
+import { TlsSource } from './http/tls.ts'
 import { nextTurn } from './turn.ts'
 
 export function nodeSockets(): Sockets {

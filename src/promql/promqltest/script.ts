@@ -3,7 +3,7 @@ import { parseDuration } from '../../model/duration.ts'
 import { compileRegex, type Regex } from '../../model/regex.ts'
 import { parseGoFloat, parseGoInteger } from '../../model/number-text.ts'
 import { labelsEqual, labelsKey, type Labels } from '../../model/labels.ts'
-import { unquoteString } from '../lex-string.ts'
+import { unquoteString } from '../lex/string.ts'
 import { parseMetric, parseSeriesDescription, type SequenceValue } from './series-description.ts'
 
 export type Command =

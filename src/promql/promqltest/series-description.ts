@@ -7,7 +7,7 @@ import { noBuckets, noSpans } from '../../model/histogram-buckets.ts'
 import { labelsFrom, quote, type Labels } from '../../model/labels.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { staleNaN } from '../../model/staleness.ts'
-import { parseMetricSelector } from '../parse.ts'
+import { parseMetricSelector } from '../parse/parse.ts'
 
 /** An entry of a sequence. `hintSet`: the text states the counter reset hint of the histogram. */
 export type SequenceValue = Readonly<{ omitted: boolean; value: number; histogram: Histogram | null; hintSet: boolean }>

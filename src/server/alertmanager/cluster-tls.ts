@@ -4,7 +4,7 @@ import { clientAuthOf, clientProblem, secureContext } from '../../api/edge/web-s
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { parseClusterTls } from '../../config/alertmanager/cluster-tls.ts'
-import { printProblem } from '../../config/problem.ts'
+import { printProblem } from '../../schema/problem.ts'
 import type { TlsServing } from '../../ports/sockets.ts'
 import { webFiles } from '../prometheus/web-files.ts'
 

@@ -21,11 +21,11 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../config/problem.ts'
+import { printProblem } from '../../schema/problem.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
-import { nodeHttp } from '../../ports/node/http.ts'
+import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeKafkaProducer } from '../../ports/node/kafka.ts'
 import { openLineFile } from '../../ports/node/line-file.ts'
 import { nodeMail } from '../../ports/node/mail.ts'

@@ -1,5 +1,5 @@
 import type { MetricFamily } from '../../base/metrics.ts'
-import { operationNames } from '../../history/guarded-bucket.ts'
+import { operationNames } from '../../history/buckets/guarded.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 
 /** @param status null before the bucket has been listed. */

@@ -2,7 +2,7 @@
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
-import { nodeHttp } from '../../ports/node/http.ts'
+import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
 import { WebConfigFile } from '../../api/edge/web-security.ts'
 import { webFiles } from '../prometheus/web-files.ts'

@@ -8,7 +8,7 @@ import { compareText, labelPairs, labelsFrom, labelsKey, labelValue, type Labels
 import { JsonBytes } from '../../model/json-bytes.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { withExternalLabels, withoutExternalLabels } from '../../promql/external-labels.ts'
-import { parseExpr } from '../../promql/parse.ts'
+import { parseExpr } from '../../promql/parse/parse.ts'
 import { printExpr } from '../../promql/print.ts'
 import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
 

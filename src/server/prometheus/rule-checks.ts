@@ -1,7 +1,7 @@
 // Checks PromQL and templates in rule files, because src/config does not know these languages.
 import type { RuleChecks } from '../../config/rule-files.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
-import { parseExpr, printProblem } from '../../promql/parse.ts'
+import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
 import { isPlain, parseAlertTemplate } from '../../template/alert-template.ts'
 
 /** The checks that loadRuleFiles needs. */

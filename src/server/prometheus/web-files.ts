@@ -5,7 +5,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { ciphersAsInGo } from '../../model/tls-as-in-go.ts'
 import type { WebFiles } from '../../api/edge/web-options.ts'
-import { printProblem } from '../../config/problem.ts'
+import { printProblem } from '../../schema/problem.ts'
 import { parseWebConfig } from '../../config/web-config.ts'
 
 export const webFiles: WebFiles = {

@@ -3,12 +3,12 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-answers.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
 import { ask } from '../api.ts'
-import { filtered } from './filters.ts'
+import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'
 import type { Shown } from './queries.ts'
 import { stepsOf, stepVariables } from './steps.ts'
-import { inExpression, readable, type Scope } from './variables.ts'
+import { inExpression, readable, type Scope } from './variables/variables.ts'
 
 /** Limit of marks, because more would cover the graph. */
 const marksMax = 300

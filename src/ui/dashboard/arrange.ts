@@ -1,7 +1,7 @@
 // Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping panels are moved.
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
 import { largest } from '../extremes.ts'
-import type { Held, Scope } from './variables.ts'
+import type { Held, Scope } from './variables/variables.ts'
 
 /** Position and size: column (of 24), line, width, height. */
 export type Place = readonly [x: number, y: number, width: number, height: number]

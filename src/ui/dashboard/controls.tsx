@@ -3,11 +3,11 @@ import { useEffect, useState } from 'preact/hooks'
 import { useAway } from '../parts/away.ts'
 import { nowMs } from '../clock.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
-import { FilterControl } from './filter-control.tsx'
+import { FilterControl } from './variables/filter-control.tsx'
 import { readTime, timeText } from '../text.ts'
 import type { Shown } from './queries.ts'
 import { timeOf } from './times.ts'
-import { allValue, shownText, valuesOf, type Held } from './variables.ts'
+import { allValue, shownText, valuesOf, type Held } from './variables/variables.ts'
 import { Button, Choice } from '../parts/elements.tsx'
 
 const ranges = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']

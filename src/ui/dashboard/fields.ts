@@ -3,7 +3,7 @@ import type { FieldData, MappingData, OverrideData, PanelData } from '../../../p
 import { colorOf } from '../line-colors.ts'
 import { continuous, visible, type Theme } from './colors.ts'
 import { nameOf, type Field, type Frame } from './frames.ts'
-import { tests } from './patterns.ts'
+import { tests } from './patterns/patterns.ts'
 import { reduced, type Cell } from './reduce.ts'
 import { withUnit } from './units.ts'
 

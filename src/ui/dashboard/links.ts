@@ -1,7 +1,7 @@
 // Links in a dashboard's file. Links to other dashboards lead to pages of this application. Of other links, only web addresses are allowed.
 import type { LinkData } from '../../../protocols/http/dashboards.ts'
 import { webLink } from '../text.ts'
-import { inAddress, type Held, type Scope } from './variables.ts'
+import { inAddress, type Held, type Scope } from './variables/variables.ts'
 
 export type Followed = Readonly<{ title: string; href: string; isElsewhere: boolean }>
 

@@ -1,9 +1,9 @@
 // The queries of a panel: expressions with all variables replaced, and the time range.
 import type { PanelData, QueryData } from '../../../protocols/http/dashboards.ts'
-import { filtered } from './filters.ts'
+import { filtered } from './variables/filters.ts'
 import { stepsOf, stepVariables } from './steps.ts'
 import { durationMs, timeOf } from './times.ts'
-import { inExpression, readable, type Scope } from './variables.ts'
+import { inExpression, readable, type Scope } from './variables/variables.ts'
 
 /** `isRelative`: the range ends now, and moves with the time. */
 export type Shown = Readonly<{ startMs: number; endMs: number; isRelative: boolean }>

@@ -3,9 +3,9 @@ import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterAll, expect, it } from 'vitest'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { nodeHttp } from '../../../src/ports/node/http.ts'
-import { notification } from '../../support/notification.ts'
-import { receiversOf } from '../../support/receiver.ts'
+import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { notification } from '../../support/alertmanager/notification.ts'
+import { receiversOf } from '../../support/alertmanager/receiver.ts'
 
 const ends: (() => unknown)[] = []
 afterAll(() => Promise.all(ends.map((end) => end())))

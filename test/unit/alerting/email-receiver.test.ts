@@ -3,8 +3,8 @@ import type { Notification, SendResult } from '../../../src/alerting/notificatio
 import { Cancel } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import type { MailServer, OutgoingMail } from '../../../src/ports/mail.ts'
-import { notification } from '../../support/notification.ts'
-import { receiversOf, serviceWorld } from '../../support/receiver.ts'
+import { notification } from '../../support/alertmanager/notification.ts'
+import { receiversOf, serviceWorld } from '../../support/alertmanager/receiver.ts'
 
 const global = { smtp_smarthost: 'mail:465', smtp_from: 'am@x', smtp_auth_username: 'u', smtp_auth_password_file: '/pass' }
 

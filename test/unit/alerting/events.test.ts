@@ -9,9 +9,9 @@ import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import { equals } from '../../../src/model/matcher.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { paging, peer } from '../../support/paging.ts'
-import { serviceWorld, type ServiceAnswer } from '../../support/receiver.ts'
-import { draft, openSilences } from '../../support/shared-state.ts'
+import { paging, peer } from '../../support/alertmanager/paging.ts'
+import { serviceWorld, type ServiceAnswer } from '../../support/alertmanager/receiver.ts'
+import { draft, openSilences } from '../../support/alertmanager/shared-state.ts'
 
 function recorder(clock: Clock, http = serviceWorld([{ status: 200 }], []).parts.http) {
   const [files, printed, metrics]: [string[][], string[], MetricsRegistry] = [[], [], new MetricsRegistry()]

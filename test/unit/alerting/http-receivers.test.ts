@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest'
 import type { Notification, SendResult } from '../../../src/alerting/notification.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
-import { notification, notifiedAlert } from '../../support/notification.ts'
-import { receiversOf, serviceWorld, settled } from '../../support/receiver.ts'
-import type { Request, ServiceAnswer } from '../../support/receiver.ts'
+import { notification, notifiedAlert } from '../../support/alertmanager/notification.ts'
+import { receiversOf, serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
+import type { Request, ServiceAnswer } from '../../support/alertmanager/receiver.ts'
 
 type More = { told?: Partial<Notification>; global?: object; files?: Record<string, string> }
 const hosts = ['svc', 'api.pushover.net', 'events.pagerduty.com', 'slack.com', 'sns.eu-west-1.amazonaws.com', 'sts.eu-west-1.amazonaws.com']

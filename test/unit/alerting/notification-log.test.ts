@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { hourMs, notification, openNotifications } from '../../support/shared-state.ts'
+import { hourMs, notification, openNotifications } from '../../support/alertmanager/shared-state.ts'
 
 const { receiver } = notification('')
 

@@ -6,7 +6,7 @@ import { labelsFromObject } from '../../../src/model/labels.ts'
 import { equals, type Matcher } from '../../../src/model/matcher.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { draft, hourMs, openSilences } from '../../support/shared-state.ts'
+import { draft, hourMs, openSilences } from '../../support/alertmanager/shared-state.ts'
 
 const startMs = Date.parse('2026-01-01T00:00:00Z')
 const down = labelsFromObject({ alertname: 'Down', job: 'api' })

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { reflectionFiles } from '../../../protocols/rpc/files.ts'
 import { MessageType, type RpcMessage } from '../../../protocols/rpc/schema.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
-import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager.ts'
+import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager/alertmanager.ts'
 
 const yaml = 'route: {receiver: a}\nreceivers: [{name: a}]\n'
 const health = '/grpc.health.v1.Health/Check'

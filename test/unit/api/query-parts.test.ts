@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { QueryPart } from '../../../protocols/http/query-parts.ts'
-import { parseExpr } from '../../../src/promql/parse.ts'
+import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
 
 const features = { experimentalFunctions: false, binopFillModifiers: false, delayedNameRemoval: false, printsUnquotedNames: false }

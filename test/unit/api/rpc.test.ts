@@ -2,7 +2,7 @@
 import { Agent, request } from 'node:http'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ProtoReader } from '../../../protocols/remote/protobuf.ts'
-import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager.ts'
+import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager/alertmanager.ts'
 
 let rig: AlertmanagerRig
 beforeAll(async () => {

@@ -9,7 +9,7 @@ import { testRules } from '../../../src/cli/tool/test-rules.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { parseRuleFile } from '../../../src/config/rule-files.ts'
 import { metricsIn } from '../../../src/dashboards/expression-metrics.ts'
-import { stableFeatures } from '../../../src/promql/parse.ts'
+import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 
 type ConfigMap = Readonly<{ kind: string; metadata: Readonly<{ name: string }>; data: Readonly<Record<string, string>> }>

@@ -13,8 +13,8 @@ import type { Session } from '../../../src/cli/amtool/session.ts'
 import { applySettings, readSettings, settingsFiles } from '../../../src/cli/amtool/settings.ts'
 import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from '../../../src/cli/amtool/silences.ts'
 import { renderTemplate } from '../../../src/cli/amtool/templates.ts'
-import { serviceWorld, settled } from '../../support/receiver.ts'
-import type { Request, ServiceAnswer } from '../../support/receiver.ts'
+import { serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
+import type { Request, ServiceAnswer } from '../../support/alertmanager/receiver.ts'
 
 const json = (value: unknown, status = 200): ServiceAnswer => ({ status, text: JSON.stringify(value) })
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { checkServiceDiscovery } from '../../../src/cli/tool/check-service-discovery.ts'
+import { checkServiceDiscovery } from '../../../src/cli/tool/check/service-discovery.ts'
 import { memoryFiles } from '../../support/config-files.ts'
-import { discoveryBench } from '../../support/discovery.ts'
+import { discoveryBench } from '../../support/discovery/discovery.ts'
 
 const config = `
 scrape_configs:

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { checkConfig } from '../../../src/cli/tool/check-config.ts'
-import type { CheckConfigOptions } from '../../../src/cli/tool/check-config.ts'
-import type { CheckIo } from '../../../src/cli/tool/check-io.ts'
-import { checkMetrics } from '../../../src/cli/tool/check-metrics.ts'
-import { checkRules } from '../../../src/cli/tool/check-rules.ts'
-import { checkWebConfig } from '../../../src/cli/tool/check-web-config.ts'
-import { stableFeatures } from '../../../src/promql/parse.ts'
+import { checkConfig } from '../../../src/cli/tool/check/config.ts'
+import type { CheckConfigOptions } from '../../../src/cli/tool/check/config.ts'
+import type { CheckIo } from '../../../src/cli/tool/check/io.ts'
+import { checkMetrics } from '../../../src/cli/tool/check/metrics.ts'
+import { checkRules } from '../../../src/cli/tool/check/rules.ts'
+import { checkWebConfig } from '../../../src/cli/tool/check/web-config.ts'
+import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
 type Told = { io: CheckIo; out: string[]; err: string[] }

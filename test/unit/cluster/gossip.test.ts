@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { notification, draft, hourMs } from '../../support/shared-state.ts'
-import { GossipWorld, type SimulatedPeer } from '../../support/gossip-world.ts'
+import { notification, draft, hourMs } from '../../support/alertmanager/shared-state.ts'
+import { GossipWorld, type SimulatedPeer } from '../../support/alertmanager/gossip-world.ts'
 
 const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const
 const all = hosts.join(' ')

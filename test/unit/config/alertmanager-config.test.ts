@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { printProblem } from '../../../src/config/problem.ts'
+import { printProblem } from '../../../src/schema/problem.ts'
 
 const parse = (yaml: string): AlertmanagerConfig => {
   const { config, problems } = parseAlertmanagerConfig(yaml, 'am.yml')

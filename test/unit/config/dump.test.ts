@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { DumpMap, FlowList, printYaml } from '../../../src/config/dump.ts'
-import { printSize, readSize } from '../../../src/config/quantity.ts'
+import { DumpMap, FlowList, printYaml } from '../../../src/schema/dump.ts'
+import { printSize, readSize } from '../../../src/schema/quantity.ts'
 import { printGoDuration, readGoDuration } from '../../../src/model/go-duration.ts'
-import { parseGoUrl, redactUrl } from '../../../src/config/url.ts'
+import { parseGoUrl, redactUrl } from '../../../src/schema/url.ts'
 import { follow, shownUrl } from '../../../src/ports/http-request.ts'
 
 // What go-yaml v2 writes for the same strings

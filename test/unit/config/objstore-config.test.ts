@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { parseObjstoreConfig } from '../../../src/config/objstore-config.ts'
+import { parseObjstoreConfig } from '../../../src/config/objstore/config.ts'
 
 const problemsOf = (type: string, settings: string): string[] =>
   parseObjstoreConfig(`type: ${type}\nconfig: { ${settings} }\n`, 'bucket.yml').problems.map(({ path, message }) => `${path}: ${message}`)

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { printYaml } from '../../../src/config/dump.ts'
+import { printYaml } from '../../../src/schema/dump.ts'
 import { checkReceiverGlobals, receiverGlobalFields } from '../../../src/alerting/receivers/global.ts'
 import { inheritReceiver, receiverConfig } from '../../../src/alerting/receivers/receiver.ts'
 import type { ReceiverOptions } from '../../../src/alerting/receivers/receiver.ts'
-import { Reader, field, struct } from '../../../src/config/schema.ts'
+import { Reader, field, struct } from '../../../src/schema/schema.ts'
 import { parseYaml } from '../../../src/yaml/tree.ts'
 
 const file = struct('config.plain', {

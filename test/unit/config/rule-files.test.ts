@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
-import { printProblem } from '../../../src/config/problem.ts'
+import { printProblem } from '../../../src/schema/problem.ts'
 import { loadRuleFiles, parseRuleFile } from '../../../src/config/rule-files.ts'
-import { stableFeatures } from '../../../src/promql/parse.ts'
+import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
 const checks = ruleChecks(stableFeatures)

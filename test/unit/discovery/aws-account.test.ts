@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { Secret } from '../../../src/base/secret.ts'
-import { AwsAccount } from '../../../src/discovery/aws/account.ts'
-import { Api } from '../../../src/discovery/mechanisms/api.ts'
+import { AwsAccount } from '../../../src/cloud/aws.ts'
+import { Api } from '../../../src/cloud/api.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import { memoryFiles } from '../../support/config-files.ts'
-import { discoveryBench } from '../../support/discovery.ts'
+import { discoveryBench } from '../../support/discovery/discovery.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'promhive-aws-'))
 afterAll(() => rmSync(home, { recursive: true }))

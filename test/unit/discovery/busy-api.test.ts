@@ -4,7 +4,7 @@ import { Secret } from '../../../src/base/secret.ts'
 import { openMechanism } from '../../../src/discovery/open.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { discoveryBench } from '../../support/discovery.ts'
+import { discoveryBench } from '../../support/discovery/discovery.ts'
 
 const json = (value: unknown) => ({ status: 200, body: new TextEncoder().encode(JSON.stringify(value)) })
 const nic = { properties: { primary: true, ipConfigurations: [{ properties: { privateIPAddress: '10.0.0.1' } }] } }

@@ -8,7 +8,7 @@ import type { ConsulDiscovery } from '../../../src/discovery/mechanisms/consul.t
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
-import { discoveryBench, targetsOf } from '../../support/discovery.ts'
+import { discoveryBench, targetsOf } from '../../support/discovery/discovery.ts'
 
 const base: ConsulDiscovery = {
   kind: 'consul',

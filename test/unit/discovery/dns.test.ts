@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { dnsDiscovery } from '../../../src/discovery/mechanisms/dns.ts'
 import type { DnsDiscovery } from '../../../src/discovery/mechanisms/dns.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery.ts'
+import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
 
 function run(bench: DiscoveryBench, options: Partial<DnsDiscovery>) {
   const groups = new Map<string, TargetGroup>()

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { fileDiscovery } from '../../../src/discovery/mechanisms/file.ts'
-import { glob } from '../../../src/discovery/mechanisms/glob.ts'
+import { glob } from '../../../src/discovery/glob.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import { nodeDisk } from '../../../src/ports/node/disk.ts'
 import type { Watcher } from '../../../src/ports/watcher.ts'
-import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery.ts'
+import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
 
 let directory: string
 let stops: (() => void)[]

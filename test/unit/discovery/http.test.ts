@@ -3,7 +3,7 @@ import { httpDiscovery } from '../../../src/discovery/mechanisms/http.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
-import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery.ts'
+import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
 
 const url = 'http://sd:8080/targets'
 const json = (value: unknown, type = 'application/json'): ServedAnswer => ({

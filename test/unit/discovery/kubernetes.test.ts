@@ -11,8 +11,8 @@ import type { TargetGroup } from '../../../src/model/target-group.ts'
 import type { HttpClient } from '../../../src/ports/http.ts'
 import { nodeDisk } from '../../../src/ports/node/disk.ts'
 import type { ProgramCall } from '../../../src/ports/programs.ts'
-import { addressesOf, discoveryBench, targetsOf } from '../../support/discovery.ts'
-import { KubernetesApi, status } from '../../support/kubernetes-api.ts'
+import { addressesOf, discoveryBench, targetsOf } from '../../support/discovery/discovery.ts'
+import { KubernetesApi, status } from '../../support/kubernetes/api.ts'
 
 const nothingAttached = { node: false, namespace: false, deployment: false, job: false, cronjob: false }
 const base: KubernetesDiscovery = {

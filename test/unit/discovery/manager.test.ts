@@ -9,7 +9,7 @@ import { labelsFrom } from '../../../src/model/labels.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import type { ServedAnswer } from '../../../src/ports/simulated/http.ts'
-import { addressesOf, discoveryBench } from '../../support/discovery.ts'
+import { addressesOf, discoveryBench } from '../../support/discovery/discovery.ts'
 
 const secret = new Secret('')
 const fixed = (...addresses: string[]): StaticDiscovery => ({

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { azureSignature } from '../../../src/history/azure-signature.ts'
+import { azureSignature } from '../../../src/history/buckets/azure-signature.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedNetwork, type HostHandler } from '../../../src/ports/simulated/http.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { azuriteKey } from '../../support/azurite.ts'
-import { azureYaml, bucketOf, testPorts } from '../../support/objstore.ts'
+import { azuriteKey } from '../../support/buckets/azurite.ts'
+import { azureYaml, bucketOf, testPorts } from '../../support/buckets/objstore.ts'
 
 const refuse = (status: number, code: string, headers = {}) => ({
   status,

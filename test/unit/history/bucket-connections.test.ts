@@ -6,9 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { nodeHttp } from '../../../src/ports/node/http.ts'
+import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { bucketOf, testPorts } from '../../support/objstore.ts'
+import { bucketOf, testPorts } from '../../support/buckets/objstore.ts'
 
 async function bucketOn(server, settings) {
   const sockets = []

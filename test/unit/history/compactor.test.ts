@@ -2,13 +2,13 @@ import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
-import { DirectoryBucket } from '../../../src/history/directory-bucket.ts'
+import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { History } from '../../../src/history/history.ts'
 import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { ended, HistoryWorld, hour, readText } from '../../support/history.ts'
+import { ended, HistoryWorld, hour, readText } from '../../support/buckets/history.ts'
 
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
 const up = { name: '__name__', kind: '=', value: 'up' } as const

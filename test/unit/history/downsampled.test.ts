@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import { decodeDownsampled, type Aggregate } from '../../../src/history/downsampled.ts'
+import { decodeDownsampled, type Aggregate } from '../../../src/history/downsampling/downsampled.ts'
 import { GatheredSeries } from '../../../src/history/gathered-series.ts'
 import { chosen } from '../../../src/history/replicas.ts'
-import { spread } from '../../../src/history/spread.ts'
+import { spread } from '../../../src/history/downsampling/spread.ts'
 import { coverRange } from '../../../src/history/cover.ts'
-import type { HistoryBlock } from '../../../src/history/block-description.ts'
+import type { HistoryBlock } from '../../../src/history/blocks/description.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
-import { downsampledChunk } from '../../support/downsample.ts'
+import { downsampledChunk } from '../../support/buckets/downsample.ts'
 
 type Points = readonly (readonly [time: number, value: number])[]
 

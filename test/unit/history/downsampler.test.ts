@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { decodeParts } from '../../../src/history/downsampled.ts'
-import { Downsampler } from '../../../src/history/downsampler.ts'
+import { decodeParts } from '../../../src/history/downsampling/downsampled.ts'
+import { Downsampler } from '../../../src/history/downsampling/downsampler.ts'
 import { counterReset, type Histogram } from '../../../src/model/histogram.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
-import { downsample } from '../../support/downsample.ts'
+import { downsample } from '../../support/buckets/downsample.ts'
 
 const [minute, fiveMinutes, hour] = [60_000, 300_000, 3_600_000]
 type Sample = readonly [time: number, value: number]

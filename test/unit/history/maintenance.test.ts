@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
-import { DirectoryBucket } from '../../../src/history/directory-bucket.ts'
+import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { History } from '../../../src/history/history.ts'
 import type { MaintenanceOptions } from '../../../src/history/maintenance.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -11,7 +11,7 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { newCompaction, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import type { Sample } from '../../support/tsdb/blocks.ts'
-import { ended, HistoryWorld, hour, readText } from '../../support/history.ts'
+import { ended, HistoryWorld, hour, readText } from '../../support/buckets/history.ts'
 
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
 

@@ -7,7 +7,7 @@ import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { readCatalog, writeCatalog } from '../../../src/history/catalog-file.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
-import { HistoryWorld, hour, readText } from '../../support/history.ts'
+import { HistoryWorld, hour, readText } from '../../support/buckets/history.ts'
 
 const up: Matcher = { name: '__name__', kind: '=', value: 'up' }
 const external = labelsFromObject({ cluster: 'eu' })

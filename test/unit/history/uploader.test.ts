@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
-import { DirectoryBucket } from '../../../src/history/directory-bucket.ts'
+import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { History, waitingDirectory } from '../../../src/history/history.ts'
 import { planShipping } from '../../../src/history/shipping-plan.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
@@ -12,7 +12,7 @@ import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { hour } from '../../support/history.ts'
+import { hour } from '../../support/buckets/history.ts'
 
 const identity = { externalLabels: labelsFromObject({ cluster: 'eu' }), replicaLabels: [] }
 

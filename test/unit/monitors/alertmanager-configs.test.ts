@@ -7,8 +7,8 @@ import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { AlertmanagerConfigs } from '../../../src/monitors/alertmanager-configs.ts'
 import { withSections } from '../../../src/server/alertmanager/kubernetes-configs.ts'
-import { discoveryBench } from '../../support/discovery.ts'
-import { KubernetesApi, status } from '../../support/kubernetes-api.ts'
+import { discoveryBench } from '../../support/discovery/discovery.ts'
+import { KubernetesApi, status } from '../../support/kubernetes/api.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-configs-'))
 const kubeconfigFile = join(directory, 'config')

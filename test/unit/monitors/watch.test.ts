@@ -5,12 +5,12 @@ import { afterEach, expect, it } from 'vitest'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { parseSelector } from '../../../src/monitors/selector-text.ts'
 import { Monitors, type MonitorOptions, type MonitorWork } from '../../../src/monitors/watch.ts'
-import { allFeatures } from '../../../src/promql/parse.ts'
+import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import { tlsProblem } from '../../../src/server/prometheus/monitors.ts'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 import { caCertificate, clientCertificate, clientKey, serverKey } from '../../support/certificates.ts'
-import { discoveryBench } from '../../support/discovery.ts'
-import { KubernetesApi, status, type KubernetesObject } from '../../support/kubernetes-api.ts'
+import { discoveryBench } from '../../support/discovery/discovery.ts'
+import { KubernetesApi, status, type KubernetesObject } from '../../support/kubernetes/api.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-monitors-'))
 const kubeconfigFile = join(directory, 'config')

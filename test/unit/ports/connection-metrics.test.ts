@@ -5,7 +5,7 @@ import { Connections } from '../../../src/api/edge/connections.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http.ts'
+import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { dialMetrics, listenerMetrics } from '../../../src/server/connection-metrics.ts'
 
 it('counts connections by the name of their client, and those that fail by reason', async () => {

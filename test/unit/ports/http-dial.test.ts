@@ -4,10 +4,10 @@ import { createServer, Socket, type AddressInfo, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
-import { race } from '../../../src/ports/node/http-dial.ts'
-import { hostLookup, type HostLookup } from '../../../src/ports/node/http-lookup.ts'
+import { race } from '../../../src/ports/node/http/dial.ts'
+import { hostLookup, type HostLookup } from '../../../src/ports/node/http/lookup.ts'
 import { nodeResolver } from '../../../src/ports/node/resolver.ts'
-import { dnsServer, type DnsAnswer, type DnsServer } from '../../support/dns-server.ts'
+import { dnsServer, type DnsAnswer, type DnsServer } from '../../support/discovery/dns-server.ts'
 
 describe('addresses of one name', () => {
   let server: Server

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { defaultHttpClientOptions, type TlsOptions } from '../../../src/model/http-options.ts'
 import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
-import { nodeHttp } from '../../../src/ports/node/http.ts'
+import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { untilDelivered } from '../../support/loopback.ts'
 

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import { nodeHttp } from '../../../src/ports/node/http.ts'
+import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 
 it.each([
   ['gzip', gzipSync],

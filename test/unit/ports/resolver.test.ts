@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
-import { hostLookup } from '../../../src/ports/node/http-lookup.ts'
+import { hostLookup } from '../../../src/ports/node/http/lookup.ts'
 import { nodeResolver } from '../../../src/ports/node/resolver.ts'
 import type { RecordType } from '../../../src/ports/resolver.ts'
-import { dnsServer, nxdomain, servfail, type DnsAnswer, type DnsServer } from '../../support/dns-server.ts'
+import { dnsServer, nxdomain, servfail, type DnsAnswer, type DnsServer } from '../../support/discovery/dns-server.ts'
 
 let table: Record<string, DnsAnswer>
 let server: DnsServer

@@ -16,9 +16,9 @@ import {
   type Plan,
   type QueryResult,
 } from '../../../src/promql/engine.ts'
-import { allFeatures, parseExpr } from '../../../src/promql/parse.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
-import { dataStartMs, randomQuery, randomSeries } from '../../support/promql-cases.ts'
+import { dataStartMs, randomQuery, randomSeries } from '../../support/promql/cases.ts'
 import {
   evaluateSimply,
   labelKey,
@@ -26,8 +26,8 @@ import {
   type SimpleQuery,
   type SimpleResult,
   type SimpleSeries,
-} from '../../support/simple-promql.ts'
-import { runQuerySharded } from '../../support/query-results.ts'
+} from '../../support/promql/simple.ts'
+import { runQuerySharded } from '../../support/promql/query-results.ts'
 
 // The engine and the simple evaluator answer the same random queries over the same random series: in one piece, and split over three shards.
 // The simple evaluator itself was compared with Prometheus 3.14's engine over 60 000 of these cases, without a difference.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { durationValue } from '../../../src/promql/duration-value.ts'
-import { allFeatures, parseExpr } from '../../../src/promql/parse.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 
 // step 15 s, range 1 h
 const rows: [text: string, range: number | string, offset?: number | string][] = [

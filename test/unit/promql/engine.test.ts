@@ -10,13 +10,13 @@ import {
   type BudgetOptions,
   type QueryResult,
 } from '../../../src/promql/engine.ts'
-import { allFeatures, parseExpr } from '../../../src/promql/parse.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 import { labelsFromObject, printLabels } from '../../../src/model/labels.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
-import { encodeQueryValue, runQuerySharded } from '../../support/query-results.ts'
+import { encodeQueryValue, runQuerySharded } from '../../support/promql/query-results.ts'
 
 const rng = seededRng(11)
 

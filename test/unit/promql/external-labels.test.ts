@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { promqlFeatures } from '../../../src/promql/features.ts'
 import { withExternalLabels } from '../../../src/promql/external-labels.ts'
-import { parseExpr } from '../../../src/promql/parse.ts'
+import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { printExpr } from '../../../src/promql/print.ts'
 
 const labelled = (inner: string): string => `label_replace(${inner}, "cluster", "e$$u", "cluster", "")`

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { limits } from '../../../src/base/limits.ts'
 import { functionSignatures } from '../../../src/promql/functions/signatures.ts'
-import { allFeatures, parseExpr, parseMetricSelector, printProblem, stableFeatures } from '../../../src/promql/parse.ts'
+import { allFeatures, parseExpr, parseMetricSelector, printProblem, stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { printExpr } from '../../../src/promql/print.ts'
 
 /** The printed tree, or the first problem without its `parse error: `. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { exprToJson } from '../../../src/promql/ast-json.ts'
 import { promqlFeatureFlags, promqlFeatures } from '../../../src/promql/features.ts'
-import { deleteMatchers, selectorsOf, setMatcher } from '../../../src/promql/parse-edit.ts'
-import { allFeatures, parseExpr } from '../../../src/promql/parse.ts'
+import { deleteMatchers, selectorsOf, setMatcher } from '../../../src/promql/parse/edit.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
 import { printExpr } from '../../../src/promql/print.ts'
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { allFeatures, parseExpr } from '../../../src/promql/parse.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
 import { printExpr } from '../../../src/promql/print.ts'
-import { promqlTree, withoutSpans } from '../../support/promql-trees.ts'
+import { promqlTree, withoutSpans } from '../../support/promql/trees.ts'
 
 describe('what is printed reads back as the same tree', () => {
   it('on one line and on many', () => {

@@ -8,7 +8,7 @@ import { sendingClient } from '../../../actors/remote-write/signed-client.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { caCertificate, clientCertificate } from '../../support/certificates.ts'
 import { memoryFiles } from '../../support/config-files.ts'
-import { discoveryBench } from '../../support/discovery.ts'
+import { discoveryBench } from '../../support/discovery/discovery.ts'
 
 const id = '00000000-0000-0000-0000-000000000001'
 const key = join(mkdtempSync(join(tmpdir(), 'google-')), 'key.json')

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { labelsFromObject, labelsToObject, printSeries } from '../../../src/model/labels.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
-import { allFeatures } from '../../../src/promql/parse.ts'
+import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import type { AlertEvaluation } from '../../../src/rules/alerting-rule.ts'
 import { AlertingRule, needsSending, resolvedRetentionMs } from '../../../src/rules/alerting-rule.ts'
 import { ruleBatches, ruleDependencies } from '../../../src/rules/dependencies.ts'

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { smallWorld, StorageWorld } from '../../support/storage-world.ts'
+import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
 
 it.each([
   ['0.1.0', true, 1],

@@ -11,7 +11,7 @@ import { nodeDisk } from '../../../src/ports/node/disk.ts'
 import { nodeRandom } from '../../../src/ports/node/random.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { OwnHead } from '../../../src/cli/tool/tsdb-head.ts'
+import { OwnHead } from '../../../src/cli/tool/tsdb/head.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 
 const made: string[] = []

@@ -1,6 +1,6 @@
 // Units of graphs come from the names of metrics.
 import { expect, it } from 'vitest'
-import { parseExpr } from '../../../src/promql/parse.ts'
+import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
 import { unitOf } from '../../../src/ui/unit-of.ts'
 

@@ -1,6 +1,6 @@
 // DingTalk, an extension of Promhive.
 import { hmacSha256 } from '../../../base/digests.ts'
-import { always, bool, field, list, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { always, bool, field, list, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../answer.ts'
 import { hook, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

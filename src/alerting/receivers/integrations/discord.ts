@@ -1,5 +1,5 @@
 // Discord. Source: alertmanager notify/discord.
-import { field, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { field, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { filled, hook, post, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'

@@ -1,7 +1,7 @@
 // Mail. Source: alertmanager notify/email.
 import { PromhiveError } from '../../../base/errors.ts'
-import { tlsConfig, toTlsOptions } from '../../../config/http-client.ts'
-import { always, bool, field, map, optional, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { tlsConfig, toTlsOptions } from '../../../schema/http-client.ts'
+import { always, bool, field, map, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import type { MailServer } from '../../../ports/mail.ts'
 import { formatTime } from '../../../template/time.ts'

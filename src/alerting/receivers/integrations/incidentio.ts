@@ -1,5 +1,5 @@
 // incident.io. Source: alertmanager notify/incidentio.
-import { always, field, filePath, goDuration, map, struct, text, uint, type ValueOf } from '../../../config/schema.ts'
+import { always, field, filePath, goDuration, map, struct, text, uint, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../answer.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'

@@ -12,7 +12,7 @@ import {
   struct,
   text,
   type ValueOf,
-} from '../../../config/schema.ts'
+} from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../answer.ts'

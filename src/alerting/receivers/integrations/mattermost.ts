@@ -1,5 +1,5 @@
 // Mattermost. Source: alertmanager notify/mattermost.
-import { bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { filled, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'

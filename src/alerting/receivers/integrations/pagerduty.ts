@@ -1,5 +1,5 @@
 // PagerDuty. Source: alertmanager notify/pagerduty.
-import { always, anything, field, goDuration, list, map, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { always, anything, field, goDuration, list, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../answer.ts'
 import { filled, groupHash, jsonText, post, secretOf, truncate } from '../exchange.ts'

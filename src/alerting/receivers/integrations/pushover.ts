@@ -1,5 +1,5 @@
 // Pushover. Source: alertmanager notify/pushover.
-import { bool, field, goDuration, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { escapeQuery } from '../../../template/escape-text.ts'
 import { post, secretOf, truncate } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'

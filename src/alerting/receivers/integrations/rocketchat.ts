@@ -1,5 +1,5 @@
 // Rocket.Chat. Source: alertmanager notify/rocketchat.
-import { always, bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { always, bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../answer.ts'
 import { filled, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

@@ -1,6 +1,6 @@
 // Slack. Source: alertmanager notify/slack.
 import { Secret } from '../../../base/secret.ts'
-import { always, bool, field, goDuration, list, optional, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { always, bool, field, goDuration, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type Answer, jsonObject } from '../answer.ts'
 import { accept, askedWaitMs, bearer, exchange, filled, secretOf, truncate } from '../exchange.ts'

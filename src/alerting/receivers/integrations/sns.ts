@@ -1,9 +1,9 @@
 // Amazon SNS: a signed call of Publish. Source: alertmanager notify/sns, AWS' query protocol.
 import { messageOf } from '../../../base/errors.ts'
-import { always, bool, field, map, struct, text, type ValueOf } from '../../../config/schema.ts'
-import { sigv4Config, toSigV4Options } from '../../../config/sigv4-config.ts'
-import { AwsAccount } from '../../../discovery/aws/account.ts'
-import { Api } from '../../../discovery/mechanisms/api.ts'
+import { always, bool, field, map, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { sigv4Config, toSigV4Options } from '../../../schema/sigv4.ts'
+import { AwsAccount } from '../../../cloud/aws.ts'
+import { Api } from '../../../cloud/api.ts'
 import { defaultTlsOptions, type HttpClientOptions } from '../../../model/http-options.ts'
 import { escapeQuery } from '../../../template/escape-text.ts'
 import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'

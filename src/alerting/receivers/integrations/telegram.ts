@@ -1,5 +1,5 @@
 // Telegram. Source: alertmanager notify/telegram.
-import { always, bool, field, filePath, goDuration, int, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { always, bool, field, filePath, goDuration, int, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../answer.ts'
 import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

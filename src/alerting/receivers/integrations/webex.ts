@@ -1,5 +1,5 @@
 // Webex. Source: alertmanager notify/webex.
-import { always, field, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { always, field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'

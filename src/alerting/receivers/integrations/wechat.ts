@@ -1,6 +1,6 @@
 // WeChat Work: requests a token, which is valid for two hours, then sends the message. Source: alertmanager notify/wechat.
 
-import { field, type Report, struct, text, type ValueOf } from '../../../config/schema.ts'
+import { field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import { escapeQuery } from '../../../template/escape-text.ts'
 import { jsonObject } from '../answer.ts'

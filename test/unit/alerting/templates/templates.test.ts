@@ -4,7 +4,7 @@ import { openTemplates } from '../../../../src/alerting/templates/templates.ts'
 import type { TemplateFile } from '../../../../src/alerting/templates/templates.ts'
 import { fixedZone } from '../../../../src/base/time-zone.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { notification, notifiedAlert } from '../../../support/notification.ts'
+import { notification, notifiedAlert } from '../../../support/alertmanager/notification.ts'
 
 const startMs = Date.parse('2026-01-02T04:00:00Z')
 

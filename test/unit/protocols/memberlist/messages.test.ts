@@ -9,7 +9,7 @@ import {
 import { writeFields } from '../../../../protocols/memberlist/msgpack.ts'
 import { decodeStreamMessage, encodePushPull, encodeStreamMessage, type StreamMessage } from '../../../../protocols/memberlist/streams.ts'
 import { ByteWriter } from '../../../../src/base/bytes.ts'
-import { compressLzw } from '../../../support/lzw.ts'
+import { compressLzw } from '../../../support/alertmanager/lzw.ts'
 
 /** What Go 1.26 makes of 100,000 bytes with repetitions is 62,615 bytes with this digest. */
 const goDigest = 'f488ab87376cf914c8b4922613856d265ada3e8ab3a66423b0f7a74489f237bb'

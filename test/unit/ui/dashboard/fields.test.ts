@@ -3,8 +3,8 @@ import { expect, it } from 'vitest'
 import { contrast, grounds, readColor, visible } from '../../../../src/ui/dashboard/colors.ts'
 import { itemsOf, shownValue, singlesOf } from '../../../../src/ui/dashboard/fields.ts'
 import { legendOf } from '../../../../src/ui/dashboard/frames.ts'
-import { linesOf } from '../../../../src/ui/dashboard/lines.ts'
-import { isQuick } from '../../../../src/ui/dashboard/patterns.ts'
+import { linesOf } from '../../../../src/ui/dashboard/panels/lines.ts'
+import { isQuick } from '../../../../src/ui/dashboard/patterns/patterns.ts'
 
 const frame = (legend, values, ref = 'A') => ({
   ref,

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { knownTransformations } from '../../../../src/dashboards/panels.ts'
 import { nameOf } from '../../../../src/ui/dashboard/frames.ts'
-import { transformations, transformed } from '../../../../src/ui/dashboard/tables.ts'
+import { transformations, transformed } from '../../../../src/ui/dashboard/transformations/tables.ts'
 
 /** Columns by name; those of numbers are numbers, `Time` is time. */
 const frame = (columns, ref = 'A') => ({

@@ -1,7 +1,7 @@
 // Which value a variable has, and how it is written where it stands.
 import { describe, expect, it } from 'vitest'
-import { optionsOf, questionOf, valuesForLabels } from '../../../../src/ui/dashboard/variable-options.ts'
-import { chosenOf, inExpression, inOrder, readable } from '../../../../src/ui/dashboard/variables.ts'
+import { optionsOf, questionOf, valuesForLabels } from '../../../../src/ui/dashboard/variables/options.ts'
+import { chosenOf, inExpression, inOrder, readable } from '../../../../src/ui/dashboard/variables/variables.ts'
 
 const variable = (more = {}) => ({
   name: 'x',

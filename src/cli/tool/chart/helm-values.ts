@@ -1,0 +1,78 @@
+// Reads, merges and prints values as Helm does. Its YAML is version 1.1, in which `no` is a boolean.
+import { PromhiveError } from '../../../base/errors.ts'
+import { DumpMap, printYaml, type Dump } from '../../../schema/dump.ts'
+import { printProblem } from '../../../schema/problem.ts'
+import { resolveScalar } from '../../../yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../../yaml/tree.ts'
+
+export type Values = Record<string, unknown>
+
+export const isMap = (value: unknown): value is Values => typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/** The documents of a values file, merged. @throws PromhiveError CONFIG_INVALID with the position of the first problem. */
+export function readValues(text: string, file: string): Values {
+  let values: Values = {}
+  let linesBefore = 0
+  for (const document of text.split(/^(?=---(?:\s|$))/m)) {
+    // Text before the first `---` may have only comments and directives, which is not a document
+    const value = /^[ \t]*[^\s#%]/m.test(document) ? readYaml(document, file, linesBefore) : null
+    if (isMap(value)) values = mergeValues(values, value)
+    else if (value !== null) throw new PromhiveError('CONFIG_INVALID', `${file}:${linesBefore + 1}: values must be a map of keys`)
+    linesBefore += document.split(/\r\n?|\n/).length - 1
+  }
+  return values
+}
+
+/** One document. @throws PromhiveError CONFIG_INVALID */
+export function readYaml(text: string, file: string, linesBefore = 0): unknown {
+  const { root, problems } = parseYaml(text, file)
+  const [problem] = problems
+  if (problem === undefined) return valueOf(root)
+  throw new PromhiveError('CONFIG_INVALID', printProblem({ ...problem, line: problem.line === 0 ? 0 : problem.line + linesBefore }))
+}
+
+/** Of two equal keys the last one wins. Integers that a number cannot hold are bigints. */
+function valueOf(node: YamlNode): unknown {
+  if (node.kind === 'list') return node.items.map(valueOf)
+  if (node.kind === 'map') return Object.fromEntries(node.pairs.map(({ key, value }) => [String(valueOf(key)), valueOf(value)]))
+  const scalar = resolveScalar(node)
+  if (scalar.tag === '!!null') return null
+  return scalar.tag === '!!int' && Number.isSafeInteger(Number(scalar.value)) ? Number(scalar.value) : scalar.value
+}
+
+/** Maps are merged key by key; all else is replaced, also by null. */
+export function mergeValues(base: Values, over: Values): Values {
+  const merged = Object.entries(over).map(([key, value]): [string, unknown] => {
+    const before = Object.hasOwn(base, key) ? base[key] : undefined
+    return [key, isMap(before) && isMap(value) ? mergeValues(before, value) : value]
+  })
+  return { ...base, ...Object.fromEntries(merged) }
+}
+
+export const printValues = (values: Values): string => printYaml(dumpOf(values))
+
+function dumpOf(value: unknown): Dump {
+  if (Array.isArray(value)) return value.map(dumpOf)
+  if (isMap(value)) return new DumpMap(Object.entries(value).map(([key, inner]) => [key, dumpOf(inner)]))
+  // As a float, a million would be printed as 1e+06
+  return Number.isSafeInteger(value) ? BigInt(value as number) : ((value ?? null) as Dump)
+}
+
+/**
+ * Replaces the actions of a Helm template that only print a literal, which is how values escape the braces of other templates: {{ "{{" }} or {{`…`}}.
+ * `isComplete` is false if other actions remain, which only the other chart can evaluate.
+ */
+export function expandLiterals(value: unknown): Readonly<{ value: unknown; isComplete: boolean }> {
+  let isComplete = true
+  const expand = (one: unknown): unknown => {
+    if (Array.isArray(one)) return one.map(expand)
+    if (isMap(one)) return Object.fromEntries(Object.entries(one).map(([key, inner]) => [key, expand(inner)]))
+    if (typeof one !== 'string') return one
+    return one.replace(/\{\{(?:\s*(?:"([^"\\\n]*)"|`([^`]*)`)\s*\}\})?/g, (action, quoted?: string, raw?: string) => {
+      if ((quoted ?? raw) === undefined) isComplete = false
+      return quoted ?? raw ?? action
+    })
+  }
+  const expanded = expand(value)
+  return { value: expanded, isComplete }
+}

@@ -1,0 +1,25 @@
+// `check web-config`. Source: prometheus cmd/promtool.
+import { printProblem } from '../../../schema/problem.ts'
+import type { ConfigProblem } from '../../../schema/problem.ts'
+import { readText } from '../../../config/config-files.ts'
+import { parseWebConfig } from '../../../config/web-config.ts'
+import { checkKeyPair } from '../../../server/prometheus/web-files.ts'
+import { exitCodes } from './io.ts'
+import type { CheckIo, ExitCode } from './io.ts'
+
+export function checkWebConfig(files: readonly string[], io: CheckIo): ExitCode {
+  let failed = false
+  for (const file of files) {
+    const unread: ConfigProblem[] = []
+    const source = readText(file, io, unread)
+    const problems =
+      source === null ? unread : parseWebConfig(source, file, { readFile: (path) => io.readFile(path), checkKeyPair }).problems
+    if (problems.length === 0) {
+      io.printError(`${file} SUCCESS`)
+      continue
+    }
+    failed = true
+    for (const problem of problems) io.printError(`${file} FAILED: ${printProblem(problem)}`)
+  }
+  return failed ? exitCodes.failure : exitCodes.success
+}

@@ -1,0 +1,136 @@
+// A client for the HTTP APIs of clouds and other services: rate limits, retries, pages and JSON.
+import { appendAll } from '../base/append-all.ts'
+import type { Cancellation } from '../base/cancel.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { limits } from '../base/limits.ts'
+import { retryAfterMs } from '../base/retry-after.ts'
+import { parseJsonText } from '../base/text-file.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { HttpAnswer, HttpClient, HttpRequest } from '../ports/http.ts'
+import { shownUrl } from '../ports/http-request.ts'
+import { pause } from '../ports/pause.ts'
+
+type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'timeoutMs'>>
+
+/** The limits for repeating rate-limited requests: their number, and the wait that a server may ask for. */
+const retriesMax = 4
+const askedWaitMsMax = 60_000
+
+/** The client of one API for one refresh. If the API limits the rate, it waits for the requested time and repeats the request. */
+export class Api {
+  readonly #client: HttpClient
+  readonly #clock: Clock
+  readonly #timeoutMs: number
+  readonly #userAgent: string
+  readonly #signal: Cancellation
+
+  constructor(client: HttpClient, clock: Clock, timeoutMs: number, userAgent: string, signal: Cancellation) {
+    this.#client = client
+    this.#clock = clock
+    this.#timeoutMs = timeoutMs
+    this.#userAgent = userAgent
+    this.#signal = signal
+  }
+
+  /** For every status except 2xx, throws DISCOVERY with the server's message and the status as `detail.status`. */
+  async request(url: string, more: More = {}): Promise<HttpAnswer> {
+    for (let retries = 0; ; retries++) {
+      const answer = await this.#send(url, more)
+      const { status } = answer
+      if (status >= 200 && status <= 299) return answer
+      const waitMs = retries === retriesMax ? null : askedWaitMs(answer, retries, this.#clock.nowMs())
+      // a longer wait would last beyond the next refresh
+      if (waitMs === null || waitMs > this.#timeoutMs) {
+        const said = new TextDecoder().decode(answer.body.subarray(0, 500)).trim()
+        throw new PromhiveError('DISCOVERY', `${shownUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, { status })
+      }
+      await pause(this.#clock, waitMs, this.#signal)
+    }
+  }
+
+  #send(url: string, more: More): Promise<HttpAnswer> {
+    return this.#client.request({
+      method: 'GET',
+      url,
+      timeoutMs: this.#timeoutMs,
+      bodyBytesMax: limits.configBytesMax,
+      signal: this.#signal,
+      ...more,
+      headers: { 'user-agent': this.#userAgent, ...more.headers },
+    })
+  }
+
+  /** Returns the answer as JSON without checking that it is a T: the caller must handle missing fields. */
+  async json<T>(url: string, more: More = {}): Promise<T> {
+    const answer = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
+    return parseJson<T>(answer.body, shownUrl(url))
+  }
+}
+
+/** The wait before the request is repeated; null if it must not be repeated. Some services of Azure give the wait in milliseconds. */
+function askedWaitMs({ status, headers }: HttpAnswer, retries: number, nowMs: number): number | null {
+  if (status !== 429 && status !== 503) return null
+  const waitMs =
+    Number(headers['retry-after-ms'] ?? headers['x-ms-retry-after-ms'] ?? 0) || retryAfterMs(headers['retry-after'] ?? '', nowMs)
+  if (waitMs > askedWaitMsMax) return null
+  if (waitMs > 0) return waitMs
+  return status === 429 ? firstWaitMs * 2 ** retries : null
+}
+
+/** Parses an answer as JSON without checking that it is a T. Throws DISCOVERY, with `whose` in the message. */
+export function parseJson<T>(body: Uint8Array, whose: string): T {
+  try {
+    return parseJsonText(new TextDecoder().decode(body)) as T
+  } catch (thrown) {
+    throw new PromhiveError('DISCOVERY', `the answer of ${whose} is no JSON: ${messageOf(thrown)}`, {}, thrown)
+  }
+}
+
+const triesMax = 3
+const firstWaitMs = 500
+
+/** Retries with increasing waits if a server fails, or limits the rate with a status of its own. */
+export async function patiently<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await attempt()
+    } catch (thrown) {
+      const status = thrown instanceof PromhiveError ? Number(thrown.detail['status'] ?? 0) : 0
+      const isBusy = status >= 500 || (status === 400 && /throttl|too ?many ?requests/i.test(messageOf(thrown)))
+      if (!isBusy || tries === triesMax) throw thrown
+    }
+    await clock.sleep(firstWaitMs * 2 ** (tries - 1))
+  }
+}
+
+/**
+ * Returns the items of all pages.
+ * @param page requests a page: the first with '', then each with the `next` of the page before, until that is missing.
+ */
+export async function allPages<T>(
+  page: (token: string) => Promise<Readonly<{ items: readonly T[] | null | undefined; next: string | null | undefined }>>,
+): Promise<T[]> {
+  const found: T[] = []
+  for (let token = ''; ;) {
+    const { items, next } = await page(token)
+    appendAll(found, listOf(items))
+    if (next === undefined || next === null || next === '') return found
+    if (next === token) throw new PromhiveError('DISCOVERY', 'the server gives the same page again and again')
+    token = next
+  }
+}
+
+/** Returns the list with this name. Throws DISCOVERY if the answer lacks it, because the answer may come from another program. */
+export function listIn<T>(answer: unknown, name: string): readonly T[] {
+  const list = (answer as Readonly<Record<string, readonly T[] | null>> | null)?.[name]
+  if (list === undefined)
+    throw new PromhiveError('DISCOVERY', `the answer has no "${name}": ${String(JSON.stringify(answer)).slice(0, 100)}`)
+  return listOf(list)
+}
+
+/** Returns a list from an answer; null and undefined are empty lists, as in Go. Throws DISCOVERY for other values. */
+export function listOf<T>(value: readonly T[] | null | undefined): readonly T[] {
+  if (value === null || value === undefined) return []
+  if (!Array.isArray(value)) throw new PromhiveError('DISCOVERY', `expected a list, found ${JSON.stringify(value).slice(0, 100)}`)
+  return value as readonly T[]
+}

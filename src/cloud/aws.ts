@@ -1,0 +1,269 @@
+// An AWS account: region and credentials, from the same places and in the same order as in AWS' own tools.
+//
+//   keys of the section ─▶ environment ─▶ web identity (a pod's role) ─▶ profile in ~/.aws ─▶ container ─▶ instance metadata        role_arn: a role assumed with them
+import { awsDomain } from '../base/aws-domain.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { signRequest, type AwsCredentials, type AwsRequest } from '../base/sigv4.ts'
+import { decodeText } from '../base/text-file.ts'
+import type { SigV4Options } from '../model/http-options.ts'
+import { patiently, type Api } from './api.ts'
+import type { LoginPorts } from './login-ports.ts'
+import { readXml, type Xml } from './xml.ts'
+
+type Optional = 'useFipsStsEndpoint' | 'sessionName' | 'tags'
+type Access = Omit<SigV4Options, 'serviceName' | Optional> & Partial<Pick<SigV4Options, Optional>>
+type Session = Readonly<{ credentials: AwsCredentials; untilMs: number }>
+type Call = Readonly<{
+  service: string
+  /** '' for the endpoint of the environment, or AWS' default. */
+  endpoint: string
+  headers: Readonly<Record<string, string>>
+  /** Includes the query. Default: `/`. */
+  path?: string
+  /** With a body, the request is a POST, otherwise a GET. */
+  body?: string
+}>
+/** Credentials in the format of container and instance metadata. */
+type Given = Readonly<{ AccessKeyId?: string; SecretAccessKey?: string; Token?: string; Expiration?: string }>
+
+const instanceMetadata = 'http://169.254.169.254/latest'
+const containerMetadata = 'http://169.254.170.2'
+const metadataTimeoutMs = 5_000
+/** How long before their expiry credentials are renewed. */
+const earlyMs = 300_000
+
+/** The ports that finding an account needs. */
+type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> & Readonly<{ disk: Pick<LoginPorts['disk'], 'read' | 'exists'> }>
+
+export class AwsAccount {
+  readonly #access: Access
+  readonly #ports: AwsPorts
+  #region = ''
+  #session: Session | null = null
+  /** The login in progress, which concurrent requests share. */
+  #login: Promise<Session> | null = null
+
+  constructor(access: Access, ports: AwsPorts) {
+    this.#access = access
+    this.#ports = ports
+  }
+
+  async region(api: Api): Promise<string> {
+    const { region } = this.#access
+    this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION') || (this.#profile('').get('region') ?? '')
+    if (this.#region === '') this.#region = await this.#instance(api, 'meta-data/placement/region')
+    return this.#region
+  }
+
+  /** The URL of a service for this account, without a path. */
+  async serviceUrl(api: Api, service: string): Promise<string> {
+    await this.region(api)
+    return this.#serviceUrl(service)
+  }
+
+  /** Sends a signed request. Retries if the service is overloaded or limits the rate. */
+  async call(api: Api, call: Call): Promise<Uint8Array> {
+    await this.region(api)
+    const credentials = await this.credentials(api)
+    try {
+      return await patiently(this.#ports.clock, () => this.#send(api, call, credentials))
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && [401, 403].includes(Number(thrown.detail['status']))) this.#session = null
+      throw thrown
+    }
+  }
+
+  /** Returns the headers that sign another module's request. */
+  async sign(api: Api, service: string, request: AwsRequest): Promise<Record<string, string>> {
+    const region = await this.region(api)
+    return signRequest(request, { region, service }, await this.credentials(api), this.#ports.clock.nowMs())
+  }
+
+  /** Must be called when the service has rejected a signature: the next request looks for new credentials. */
+  forget(): void {
+    this.#session = null
+  }
+
+  async #send(api: Api, { service, endpoint, headers, path = '/', body }: Call, credentials: AwsCredentials): Promise<Uint8Array> {
+    const url = `${(endpoint || this.#serviceUrl(service)).replace(/\/+$/, '')}${path}`
+    const method = body === undefined ? 'GET' : 'POST'
+    const scope = { region: this.#region, service }
+    const signed = signRequest({ method, url, headers, body: body ?? '' }, scope, credentials, this.#ports.clock.nowMs())
+    const more = body === undefined ? {} : { body: new TextEncoder().encode(body) }
+    return (await api.request(url, { method, headers: signed, ...more })).body
+  }
+
+  /** The service's URL in this account's region, unless the environment overrides it, as for AWS' own tools. */
+  #serviceUrl(service: string): string {
+    const named = this.#env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || this.#env('AWS_ENDPOINT_URL')
+    if (named !== '' && this.#env('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS').toLowerCase() !== 'true') return named
+    return `https://${service}.${this.#region}.${awsDomain(this.#region)}`
+  }
+
+  /** The current credentials. Logs in if there are none, or if they expire soon. */
+  async credentials(api: Api): Promise<AwsCredentials> {
+    if (this.#session !== null && this.#ports.clock.nowMs() < this.#session.untilMs - earlyMs) return this.#session.credentials
+    this.#login ??= this.#logIn(api).finally(() => (this.#login = null))
+    this.#session = await this.#login
+    return this.#session.credentials
+  }
+
+  async #logIn(api: Api): Promise<Session> {
+    const { roleArn, externalId, sessionName, tags } = this.#access
+    const own = await this.#own(api)
+    return roleArn === '' ? own : this.#assume(api, roleArn, externalId, own.credentials, sessionName, tags)
+  }
+
+  async #own(api: Api): Promise<Session> {
+    const { accessKey, secretKey, profile } = this.#access
+    if (accessKey !== '' && !secretKey.isEmpty) return lasting(accessKey, secretKey.reveal())
+    if (profile !== '') return this.#ofProfile(api, profile)
+    const [key, secret] = [this.#env('AWS_ACCESS_KEY_ID'), this.#env('AWS_SECRET_ACCESS_KEY')]
+    if (key !== '' && secret !== '') return lasting(key, secret, this.#env('AWS_SESSION_TOKEN'))
+    const [tokenFile, role] = [this.#env('AWS_WEB_IDENTITY_TOKEN_FILE'), this.#env('AWS_ROLE_ARN')]
+    if (tokenFile !== '' && role !== '') return this.#webIdentity(api, role, tokenFile)
+    if (this.#profile('').size > 0 && !onlyRegion(this.#profile(''))) return this.#ofProfile(api, '')
+    return (await this.#container(api)) ?? (await this.#ofInstance(api))
+  }
+
+  async #ofProfile(api: Api, name: string, depth = 0): Promise<Session> {
+    const keys = this.#profile(name)
+    const key = (field: string): string => keys.get(field) ?? ''
+    const shown = name || this.#env('AWS_PROFILE') || 'default'
+    if (keys.size === 0) throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${shown}`)
+    if (key('role_arn') !== '') {
+      if (key('web_identity_token_file') !== '') return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'))
+      const source = key('source_profile')
+      if (source !== '' && source !== shown && depth < 5) {
+        const { credentials } = await this.#ofProfile(api, source, depth + 1)
+        return this.#assume(api, key('role_arn'), key('external_id'), credentials)
+      }
+    }
+    if (key('aws_access_key_id') !== '') return lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
+    throw new PromhiveError(
+      'DISCOVERY',
+      `profile ${shown} has no keys and no role with a source_profile: other ways to log in are not supported`,
+    )
+  }
+
+  async #assume(
+    api: Api,
+    role: string,
+    externalId: string,
+    own: AwsCredentials,
+    sessionName = '',
+    tags: SigV4Options['tags'] = {},
+  ): Promise<Session> {
+    const form = { Action: 'AssumeRole', Version: '2011-06-15', RoleArn: role, RoleSessionName: sessionName || this.#sessionName() }
+    const tagged = Object.entries(tags).flatMap(([key, value], i): [string, string][] => [
+      [`Tags.member.${i + 1}.Key`, key],
+      [`Tags.member.${i + 1}.Value`, value],
+    ])
+    const external: [string, string][] = externalId === '' ? [] : [['ExternalId', externalId]]
+    const body = new URLSearchParams([...Object.entries(form), ...external, ...tagged]).toString()
+    await this.region(api)
+    const answer = await this.#send(
+      api,
+      {
+        service: 'sts',
+        endpoint: this.#access.useFipsStsEndpoint === true ? this.#serviceUrl('sts-fips') : '',
+        headers: formHeaders,
+        body,
+      },
+      own,
+    )
+    return sessionOf(readXml(answer, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
+  }
+
+  async #webIdentity(api: Api, role: string, tokenFile: string): Promise<Session> {
+    const WebIdentityToken = decodeText(this.#ports.disk.read(tokenFile)).trim()
+    const form = { Action: 'AssumeRoleWithWebIdentity', Version: '2011-06-15', RoleArn: role, RoleSessionName: this.#sessionName() }
+    const body = new TextEncoder().encode(new URLSearchParams({ ...form, WebIdentityToken }).toString())
+    await this.region(api)
+    const answer = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, { method: 'POST', headers: formHeaders, body })
+    return sessionOf(readXml(answer.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'))
+  }
+
+  /** Returns null outside containers with a role. */
+  async #container(api: Api): Promise<Session | null> {
+    const relative = this.#env('AWS_CONTAINER_CREDENTIALS_RELATIVE_URI')
+    const url = relative === '' ? this.#env('AWS_CONTAINER_CREDENTIALS_FULL_URI') : containerMetadata + relative
+    if (url === '') return null
+    const tokenFile = this.#env('AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE')
+    const token = tokenFile === '' ? this.#env('AWS_CONTAINER_AUTHORIZATION_TOKEN') : decodeText(this.#ports.disk.read(tokenFile)).trim()
+    return given(await api.json<Given>(url, { timeoutMs: metadataTimeoutMs, headers: token === '' ? {} : { authorization: token } }))
+  }
+
+  async #ofInstance(api: Api): Promise<Session> {
+    const role = (await this.#instance(api, 'meta-data/iam/security-credentials/')).split('\n')[0]!.trim()
+    return given(JSON.parse(await this.#instance(api, `meta-data/iam/security-credentials/${role}`)) as Given)
+  }
+
+  /** Reads instance metadata, version 2. */
+  async #instance(api: Api, path: string): Promise<string> {
+    if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')
+      throw new PromhiveError('DISCOVERY', 'no AWS credentials or region found')
+    const timeoutMs = metadataTimeoutMs
+    const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': '300' }
+    const token = new TextDecoder().decode((await api.request(`${instanceMetadata}/api/token`, { method: 'PUT', headers, timeoutMs })).body)
+    const answer = await api.request(`${instanceMetadata}/${path}`, { headers: { 'x-aws-ec2-metadata-token': token }, timeoutMs })
+    return new TextDecoder().decode(answer.body)
+  }
+
+  /** The keys of a profile in both files; '' for the profile that the environment names, or `default`. */
+  #profile(name: string): ReadonlyMap<string, string> {
+    const profile = name || this.#env('AWS_PROFILE') || 'default'
+    const home = `${this.#env('HOME')}/.aws`
+    const keys = new Map<string, string>()
+    const files: [string, string][] = [
+      [this.#env('AWS_CONFIG_FILE') || `${home}/config`, profile === 'default' ? 'default' : `profile ${profile}`],
+      [this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, profile],
+    ]
+    for (const [path, section] of files) {
+      if (!this.#ports.disk.exists(path)) continue
+      let inside = false
+      for (const line of decodeText(this.#ports.disk.read(path)).split(/\r\n?|\n/)) {
+        const header = /^\s*\[\s*(.*?)\s*\]/.exec(line)
+        if (header !== null) inside = header[1]!.replace(/\s+/g, ' ') === section
+        const pair = /^([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(line)
+        if (inside && header === null && pair !== null) keys.set(pair[1]!.toLowerCase(), pair[2]!)
+      }
+    }
+    return keys
+  }
+
+  #sessionName(): string {
+    return `promhive-${Math.floor(this.#ports.clock.nowMs())}`
+  }
+
+  #env(name: string): string {
+    return this.#ports.environment[name] ?? ''
+  }
+}
+
+export const formHeaders = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
+
+function lasting(accessKey: string, secretKey: string, sessionToken = ''): Session {
+  return { credentials: { accessKey, secretKey, sessionToken }, untilMs: Infinity }
+}
+
+function sessionOf(xml: Xml): Session {
+  const text = (name: string): string => xml.get(name).text.trim()
+  return given({
+    AccessKeyId: text('AccessKeyId'),
+    SecretAccessKey: text('SecretAccessKey'),
+    Token: text('SessionToken'),
+    Expiration: text('Expiration'),
+  })
+}
+
+function given({ AccessKeyId = '', SecretAccessKey = '', Token = '', Expiration = '' }: Given): Session {
+  if (AccessKeyId === '' || SecretAccessKey === '') throw new PromhiveError('DISCOVERY', 'AWS gave no credentials')
+  const untilMs = Expiration === '' ? Infinity : Date.parse(Expiration)
+  return { credentials: { accessKey: AccessKeyId, secretKey: SecretAccessKey, sessionToken: Token }, untilMs }
+}
+
+/** Whether a profile has no credentials. */
+function onlyRegion(keys: ReadonlyMap<string, string>): boolean {
+  return !['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process'].some((key) => keys.has(key))
+}

@@ -1,0 +1,91 @@
+// Credentials for Google: the configured key file, the one that the environment names, that of the gcloud tool, or the machine's service account.
+import { PromhiveError } from '../base/errors.ts'
+import { decodeJsonText } from '../base/text-file.ts'
+import { cloudHttpClientOptions, type HttpClientOptions } from '../model/http-options.ts'
+import type { Api } from './api.ts'
+import type { LoginPorts } from './login-ports.ts'
+
+/** The format of files that `gcloud auth application-default login` writes, and of downloaded keys. */
+type KeyFile = Readonly<{
+  type?: string
+  client_email?: string
+  private_key?: string
+  private_key_id?: string
+  token_uri?: string
+  client_id?: string
+  client_secret?: string
+  refresh_token?: string
+}>
+type Token = Readonly<{ access_token?: string; expires_in?: number }>
+
+const tokenUrl = 'https://oauth2.googleapis.com/token'
+
+type Login = Readonly<{ http: HttpClientOptions; authorize: (api: Api) => Promise<Record<string, string>> }>
+
+/** The path of a key file, or its content. '' means missing. */
+type GivenKey = Readonly<{ file?: string; text?: string }>
+
+/**
+ * Google's application default credentials: the given key, the key file of the environment, or the machine's service account. Requests must use the returned
+ * `http` options, and `authorize` returns their headers. Throws CONFIG_INVALID for an unsupported kind of key.
+ */
+export function googleLogin({ clock, disk, environment }: LoginPorts, scope: string, { file = '', text = '' }: GivenKey = {}): Login {
+  const named = file || (environment['GOOGLE_APPLICATION_CREDENTIALS'] ?? '')
+  const usual = `${environment['HOME'] ?? ''}/.config/gcloud/application_default_credentials.json`
+  const path = text === '' ? named || (disk.exists(usual) ? usual : '') : 'the service account'
+  const key = path === '' ? null : keyIn(text || decodeJsonText(disk.read(path)), path)
+  if (key?.type === 'service_account') {
+    const { client_email: email = '', private_key = '', private_key_id = '', token_uri = tokenUrl } = key
+    const oauth2 = {
+      clientId: email,
+      clientSecret: '',
+      clientSecretFile: '',
+      grantType: 'urn:ietf:params:oauth:grant-type:jwt-bearer',
+      clientCertificateKey: private_key,
+      clientCertificateKeyFile: '',
+      clientCertificateKeyId: private_key_id,
+      signatureAlgorithm: 'RS256',
+      iss: email,
+      audience: token_uri,
+      claims: { sub: undefined }, // with `sub`, the token would have another user's permissions
+      scopes: [scope],
+      tokenUrl: token_uri,
+      endpointParams: {},
+      proxyFromEnvironment: true,
+    }
+    return { http: { ...cloudHttpClientOptions, oauth2 }, authorize: async () => ({}) }
+  }
+  if (key !== null && key.type !== 'authorized_user')
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}: credentials of type "${key.type}" are not supported`)
+  let token = { header: '', untilMs: 0 }
+  const authorize = async (api: Api): Promise<Record<string, string>> => {
+    if (clock.nowMs() >= token.untilMs) {
+      const { access_token = '', expires_in = 0 } = await (key === null ? ofMachine(api, environment, scope) : ofUser(api, key))
+      if (access_token === '') throw new PromhiveError('DISCOVERY', 'Google gave no access token')
+      token = { header: `Bearer ${access_token}`, untilMs: clock.nowMs() + Math.max(0, expires_in - 60) * 1000 }
+    }
+    return { authorization: token.header }
+  }
+  return { http: cloudHttpClientOptions, authorize }
+}
+
+/** Throws CONFIG_INVALID, with a message that contains nothing of the text, because it is a secret. */
+function keyIn(text: string, path: string): KeyFile {
+  try {
+    return JSON.parse(text) as KeyFile
+  } catch {
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}: it is not JSON`)
+  }
+}
+
+function ofMachine(api: Api, environment: LoginPorts['environment'], scope: string): Promise<Token> {
+  const host = environment['GCE_METADATA_HOST'] || '169.254.169.254'
+  const url = `http://${host}/computeMetadata/v1/instance/service-accounts/default/token?scopes=${encodeURIComponent(scope)}`
+  return api.json<Token>(url, { headers: { 'metadata-flavor': 'Google' } })
+}
+
+function ofUser(api: Api, { client_id = '', client_secret = '', refresh_token = '' }: KeyFile): Promise<Token> {
+  const form = new URLSearchParams({ client_id, client_secret, refresh_token, grant_type: 'refresh_token' }).toString()
+  const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+  return api.json<Token>(tokenUrl, { method: 'POST', headers, body: new TextEncoder().encode(form) })
+}

@@ -1,0 +1,165 @@
+// Signs requests to Oracle's cloud with a user's key, or with one of the machine. Source: docs.oracle.com "Request Signatures", oci-go-sdk common/auth.
+//
+//   machine: certificate and key from its metadata ─▶ a token for a new key pair ─▶ requests signed with this pair, until the token expires
+import { PromhiveError } from '../base/errors.ts'
+import { sha256 } from '../base/digests.ts'
+import { decodeText, parseJsonText } from '../base/text-file.ts'
+import { patiently, type Api } from './api.ts'
+import type { Secret } from '../base/secret.ts'
+import type { LoginPorts } from './login-ports.ts'
+import { ociUrl } from './oci-regions.ts'
+
+export type OciIdentity = Readonly<{
+  auth: 'api_key' | 'instance_principal'
+  tenancy: string
+  user: string
+  fingerprint: string
+  keyFile: string
+  keyPassphrase: Secret
+  keyPassphraseFile: string
+  /** The content of a key file, instead of `keyFile`. */
+  key?: Secret
+}>
+/** `region` is the machine's region; '' for a user. */
+type Who = Readonly<{ region: string; tenancy: string; keyId: string; privateKey: string; passphrase: string; untilMs: number }>
+
+const metadata = 'http://169.254.169.254/opc/v2'
+const metadataTimeoutMs = 5_000
+/** How long before its expiry a token is renewed. */
+const earlyMs = 300_000
+
+export class OciLogin {
+  readonly #options: OciIdentity
+  readonly #ports: LoginPorts
+  #machine: Who | null = null
+  /** The difference between Oracle's clock and this machine's. */
+  aheadMs = 0
+
+  constructor(options: OciIdentity, ports: LoginPorts) {
+    this.#options = options
+    this.#ports = ports
+  }
+
+  async tenancy(api: Api): Promise<string> {
+    return (await this.#who(api)).tenancy
+  }
+
+  /** The machine's region; '' if a user's key signs. */
+  async region(api: Api): Promise<string> {
+    return (await this.#who(api)).region
+  }
+
+  /** Returns the headers of a signed request. @param body of a POST. The signature does not cover the bodies of uploaded objects. */
+  async headers(api: Api, method: string, url: string, body?: Uint8Array): Promise<Record<string, string>> {
+    const content = body === undefined ? {} : contentHeaders(body)
+    const names = ['date', '(request-target)', 'host', ...Object.keys(content)]
+    return this.#signed(method.toLowerCase(), url, names, await this.#who(api), content)
+  }
+
+  /** Must be called after a rejected request, because the machine's token may have been revoked. */
+  forget(): void {
+    this.#machine = null
+  }
+
+  /** Sends a signed GET. `next` is the token of the next page, '' on the last one. */
+  async get<T>(api: Api, url: string): Promise<Readonly<{ value: T; next: string }>> {
+    try {
+      const signed = await this.headers(api, 'GET', url)
+      const answer = await patiently(this.#ports.clock, () => api.request(url, { headers: { accept: 'application/json', ...signed } }))
+      return { value: parseJsonText(new TextDecoder().decode(answer.body)) as T, next: answer.headers['opc-next-page'] ?? '' }
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.detail['status'] === 401) this.forget()
+      throw thrown
+    }
+  }
+
+  #signed(
+    method: string,
+    url: string,
+    names: readonly string[],
+    who: Who,
+    more: Readonly<Record<string, string>> = {},
+  ): Record<string, string> {
+    const { host, pathname, search } = new URL(url)
+    const headers: Record<string, string> = { ...more, date: new Date(this.#ports.clock.nowMs() + this.aheadMs).toUTCString() }
+    const values: Record<string, string> = { ...headers, host, '(request-target)': `${method} ${pathname}${search}` }
+    const text = names.map((name) => `${name}: ${values[name]}`).join('\n')
+    const signature = this.#ports.keys.sign(text, who.privateKey, who.passphrase)
+    const authorization = `Signature version="1",headers="${names.join(' ')}",keyId="${who.keyId}",algorithm="rsa-sha256",signature="${signature}"`
+    return { ...headers, authorization }
+  }
+
+  async #who(api: Api): Promise<Who> {
+    const { auth, tenancy, user, fingerprint, key, keyFile, keyPassphrase, keyPassphraseFile } = this.#options
+    if (auth === 'api_key') {
+      const read = (path: string): string => decodeText(this.#ports.disk.read(path))
+      const passphrase = keyPassphraseFile === '' ? keyPassphrase.reveal() : read(keyPassphraseFile).replace(/[\r\n]+$/, '')
+      const privateKey = key?.reveal() ?? read(keyFile)
+      return { region: '', tenancy, keyId: `${tenancy}/${user}/${fingerprint}`, privateKey, passphrase, untilMs: Infinity }
+    }
+    if (this.#machine === null || this.#ports.clock.nowMs() >= this.#machine.untilMs) this.#machine = await this.#ofMachine(api)
+    return this.#machine
+  }
+
+  async #ofMachine(api: Api): Promise<Who> {
+    const { clock, environment, keys } = this.#ports
+    const base = environment['OCI_METADATA_BASE_URL'] || metadata
+    const read = async (path: string): Promise<string> => {
+      const answer = await api.request(base + path, { headers: { authorization: 'Bearer Oracle' }, timeoutMs: metadataTimeoutMs })
+      return new TextDecoder().decode(answer.body)
+    }
+    const [region, certificate, privateKey, intermediate] = [
+      (await read('/instance/region')).trim(),
+      await read('/identity/cert.pem'),
+      await read('/identity/key.pem'),
+      await read('/identity/intermediate.pem'),
+    ]
+    const { subject, fingerprint } = keys.certificate(certificate)
+    const tenancy = /opc-tenant:([^\s,+]+)/.exec(subject)?.[1]
+    if (tenancy === undefined) throw new PromhiveError('DISCOVERY', "the machine's certificate names no tenancy")
+    const pair = keys.newPair()
+    const body = new TextEncoder().encode(
+      JSON.stringify({
+        certificate: bare(certificate),
+        publicKey: bare(pair.publicKey),
+        intermediateCertificates: [bare(intermediate)],
+        fingerprintAlgorithm: 'SHA256',
+      }),
+    )
+    const headers = contentHeaders(body)
+    const own = {
+      region,
+      tenancy,
+      keyId: `${tenancy}/fed-x509-sha256/${fingerprint.toLowerCase()}`,
+      privateKey,
+      passphrase: '',
+      untilMs: 0,
+    }
+    const url = `${environment['OCI_SDK_AUTH_CLIENT_REGION_URL'] || ociUrl('auth', region, environment)}/v1/x509`
+    const signed = this.#signed('post', url, ['date', '(request-target)', ...Object.keys(headers)], own, headers)
+    const { token = '' } = await api.json<Readonly<{ token?: string }>>(url, { method: 'POST', headers: signed, body })
+    const untilMs = endOf(token, clock.nowMs()) - earlyMs
+    return { region, tenancy, keyId: `ST$${token}`, privateKey: pair.privateKey, passphrase: '', untilMs }
+  }
+}
+
+function contentHeaders(body: Uint8Array): Record<string, string> {
+  return {
+    'content-length': String(body.length),
+    'content-type': 'application/json',
+    'x-content-sha256': Buffer.from(sha256(body)).toString('base64'),
+  }
+}
+
+/** A certificate or key without the PEM header, footer and line feeds. */
+const bare = (pem: string): string => pem.replace(/-----[^-]+-----/g, '').replace(/\s+/g, '')
+
+/** The time of expiry of a JSON web token. */
+function endOf(token: string, nowMs: number): number {
+  try {
+    const { exp } = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) as Readonly<{ exp?: number }>
+    return exp === undefined ? nowMs : exp * 1000
+  } catch (thrown) {
+    throw new PromhiveError('DISCOVERY', 'Oracle gave no token for this machine', {}, thrown)
+  }
+}

@@ -1,0 +1,286 @@
+// Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config, cos.Config, oss.Config, bos.Config, obs.Config.
+import type { Secret } from '../../base/secret.ts'
+import type { SigV4Options } from '../../model/http-options.ts'
+import { quote } from '../../model/labels.ts'
+import { attemptsOf, httpConfig, retryPolicy, toTransport, type BucketTransport } from './http.ts'
+import { bool, field, int, map, secret, struct, text, type Report, type ValueOf } from '../../schema/schema.ts'
+import { sigv4Config, toSigV4Options } from '../../schema/sigv4.ts'
+
+export type S3Options = BucketTransport &
+  Readonly<{
+    /** The name for messages: `s3://bucket`. */
+    name: string
+    /** The URL of the bucket, with a trailing slash. */
+    url: string
+    /** The bucket's name if it is part of the URL's host; otherwise ''. */
+    bucketInHost: string
+    /** Its region is '' if it has to be discovered. */
+    account: SigV4Options
+    /** The region in the endpoint's name; '' if there is none. */
+    likelyRegion: string
+    /** Whether a bucket in another region of AWS than its endpoint is reached by that region's host for both IPv4 and IPv6. */
+    dualStack: boolean
+    sessionToken: string
+    stsEndpoint: string
+    signatureVersion: 2 | 4
+    /** The file with the key for SSE-C; '' if it is not used. */
+    customerKeyFile: string
+    /** Headers of uploads, for storage class and encryption. */
+    putHeaders: Readonly<Record<string, string>>
+    /** Larger objects are uploaded in parts of this size; 0: always as a whole. */
+    partBytes: number
+    /** Whether to list objects with version 1 of the API, which all services support. */
+    listsByMarker: boolean
+    /** The checksum of uploads: in Content-MD5, or in the signature. */
+    checksum: 'md5' | 'sha256'
+  }>
+
+export const s3Config = struct('s3.Config', {
+  bucket: field(text()),
+  endpoint: field(text()),
+  region: field(text()),
+  disable_dualstack: field(bool()),
+  aws_sdk_auth: field(bool()),
+  access_key: field(text()),
+  insecure: field(bool()),
+  signature_version2: field(bool()),
+  secret_key: field(secret()),
+  session_token: field(secret()),
+  put_user_metadata: field(map(text())),
+  http_config: field(httpConfig, httpConfig.defaults()),
+  trace: field(struct('s3.TraceConfig', { enable: field(bool()) })),
+  list_objects_version: field(text()),
+  bucket_lookup_type: field(text()),
+  send_content_md5: field(bool(), true),
+  disable_multipart: field(bool()),
+  part_size: field(int('uint64'), 64 << 20),
+  sse_config: field(
+    struct('s3.SSEConfig', {
+      type: field(text()),
+      kms_key_id: field(text()),
+      kms_encryption_context: field(map(text())),
+      encryption_key: field(text()),
+    }),
+  ),
+  sts_endpoint: field(text()),
+  max_retries: field(int()),
+})
+
+/** S3 accepts no smaller parts, except for the last one. */
+const partBytesMin = 5 << 20
+const partBytesDefault = 64 << 20
+
+export function checkS3(value: ValueOf<typeof s3Config>, report: Report): void {
+  if (value.bucket === '') report('bucket', 'no s3 bucket in config file')
+  if (value.endpoint === '') report('endpoint', 'no s3 endpoint in config file')
+  else if (/\/.|\s/.test(value.endpoint)) report('endpoint', `${quote(value.endpoint)} is a host and a port, without a scheme or a path`)
+  if ((value.access_key === '') !== value.secret_key.isEmpty)
+    report('access_key', 'access_key and secret_key belong together: one of them is missing')
+  if (value.aws_sdk_auth && value.access_key !== '') report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
+  if (!['', 'auto', 'path', 'virtual-hosted', 'virtual-host'].includes(value.bucket_lookup_type))
+    report('bucket_lookup_type', `${quote(value.bucket_lookup_type)} is none of auto, path, virtual-hosted`)
+  if (value.part_size !== 0 && value.part_size < partBytesMin) report('part_size', 'must be at least 5 MiB')
+  if (!['', 'v1', 'v2'].includes(value.list_objects_version))
+    report('list_objects_version', `${quote(value.list_objects_version)} is neither v1 nor v2`)
+  if (!['', 'SSE-S3', 'SSE-KMS', 'SSE-C'].includes(value.sse_config.type))
+    report(['sse_config', 'type'], `${quote(value.sse_config.type)} is none of SSE-S3, SSE-KMS, SSE-C`)
+  if (value.sse_config.type === 'SSE-C' && value.sse_config.encryption_key === '')
+    report(['sse_config', 'encryption_key'], 'must be set for SSE-C')
+  if (value.sse_config.type === 'SSE-KMS' && value.sse_config.kms_key_id === '')
+    report(['sse_config', 'kms_key_id'], 'must be set for SSE-KMS')
+}
+
+export function s3Options(value: ValueOf<typeof s3Config>): S3Options {
+  const { http_config: http, sse_config: sse, bucket } = value
+  const endpoint = value.endpoint.replace(/\/$/, '')
+  const context = Object.keys(sse.kms_encryption_context).length === 0 ? '' : JSON.stringify(sse.kms_encryption_context)
+  // the same rule as in minio-go: AWS and Google have a host name for each bucket, others may not
+  const isInPath =
+    value.bucket_lookup_type === 'path' ||
+    (['', 'auto'].includes(value.bucket_lookup_type) &&
+      (bucket.includes('.') || !/(^|\.)(amazonaws\.com(\.cn)?|storage\.googleapis\.com|aliyuncs\.com)$/.test(endpoint)))
+  return {
+    name: `s3://${bucket}`,
+    url: `${value.insecure ? 'http' : 'https'}://${isInPath ? `${endpoint}/${bucket}` : `${bucket}.${endpoint}`}/`,
+    bucketInHost: isInPath ? '' : bucket,
+    account: accountOf(value.region, value.access_key, value.secret_key),
+    likelyRegion: regionOf(endpoint),
+    dualStack: !value.disable_dualstack,
+    sessionToken: value.session_token.reveal(),
+    stsEndpoint: value.sts_endpoint,
+    signatureVersion: value.signature_version2 ? 2 : 4,
+    customerKeyFile: sse.type === 'SSE-C' ? sse.encryption_key : '',
+    ...toTransport(http, retryPolicy(value.max_retries), { trace: value.trace.enable }),
+    putHeaders: {
+      ...Object.fromEntries(Object.entries(value.put_user_metadata).map(([name, text]) => [metadataHeader(name), text])),
+      ...(sse.type === 'SSE-S3' && { 'x-amz-server-side-encryption': 'AES256' }),
+      ...(sse.type === 'SSE-KMS' && {
+        'x-amz-server-side-encryption': 'aws:kms',
+        'x-amz-server-side-encryption-aws-kms-key-id': sse.kms_key_id,
+        ...(context !== '' && { 'x-amz-server-side-encryption-context': Buffer.from(context).toString('base64') }),
+      }),
+    },
+    partBytes: value.disable_multipart ? 0 : value.part_size || partBytesDefault,
+    listsByMarker: value.list_objects_version === 'v1',
+    checksum: value.send_content_md5 ? 'md5' : 'sha256',
+  }
+}
+
+const accountOf = (region: string, accessKey: string, secretKey: Secret): SigV4Options => ({
+  ...toSigV4Options(sigv4Config.defaults()),
+  region,
+  accessKey,
+  secretKey,
+  serviceName: 's3',
+})
+
+/** AWS endpoints contain the region: `s3.eu-west-1.amazonaws.com`. */
+function regionOf(endpoint: string): string {
+  return /^s3[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/.exec(endpoint)?.[1] ?? ''
+}
+
+const standardHeaders = ['content-type', 'cache-control', 'content-encoding', 'content-disposition', 'content-language', 'expires']
+
+/** Standard headers of S3 are sent unchanged; other names become user metadata. */
+function metadataHeader(name: string): string {
+  const lower = name.toLowerCase()
+  const isKnown = lower.startsWith('x-amz-') || standardHeaders.includes(lower)
+  return isKnown ? lower : `x-amz-meta-${lower}`
+}
+
+/** Tencent's Cloud Object Storage. */
+export const cosConfig = struct('cos.Config', {
+  bucket: field(text()),
+  region: field(text()),
+  app_id: field(text()),
+  endpoint: field(text()),
+  secret_key: field(secret()),
+  secret_id: field(text()),
+  max_retries: field(int()),
+  http_config: field(httpConfig, httpConfig.defaults()),
+})
+
+export function checkCos(value: ValueOf<typeof cosConfig>, report: Report): void {
+  if (value.secret_id === '' || value.secret_key.isEmpty) report('secret_id', 'secret_id or secret_key is empty')
+  if (value.endpoint === '')
+    for (const name of ['bucket', 'app_id', 'region'] as const) if (value[name] === '') report(name, `needs ${name}, or the whole endpoint`)
+  if (value.endpoint !== '' && placeOf(value.endpoint) === null) report('endpoint', notAPlace(value.endpoint))
+}
+
+export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
+  // unlike the default, a configured endpoint already contains the bucket
+  const { scheme, host } = placeOf(value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`)!
+  const region = value.region || (/\.cos\.([a-z0-9-]+)\./.exec(host)?.[1] ?? '')
+  const place = { name: `cos://${value.bucket || host.split('.')[0]}`, url: `${scheme}://${host}/` }
+  return relativeOf(place, accountOf(region, value.secret_id, value.secret_key), value.http_config, value.max_retries)
+}
+
+/** Alibaba's Object Storage Service. */
+export const ossConfig = struct('oss.Config', {
+  endpoint: field(text()),
+  bucket: field(text()),
+  access_key_id: field(text()),
+  access_key_secret: field(secret()),
+})
+
+export function checkOss(value: ValueOf<typeof ossConfig>, report: Report): void {
+  checkNamed(value, report)
+  if (value.access_key_id === '' || value.access_key_secret.isEmpty)
+    report('access_key_id', 'aliyun oss access_key_id or access_key_secret is not present in config file')
+}
+
+export function ossOptions({ bucket, endpoint, access_key_id: id, access_key_secret: secret }: ValueOf<typeof ossConfig>): S3Options {
+  const { scheme, host } = placeOf(endpoint)!
+  const region = /^oss-([a-z0-9-]+?)(-internal)?\./.exec(host)?.[1] ?? ''
+  return relativeOf(
+    { name: `oss://${bucket}`, url: `${scheme}://${bucket}.${host}/` },
+    accountOf(region, id, secret),
+    httpConfig.defaults(),
+  )
+}
+
+/** Baidu's Object Storage. */
+export const bosConfig = struct('bos.Config', {
+  bucket: field(text()),
+  endpoint: field(text()),
+  access_key: field(text()),
+  secret_key: field(secret()),
+})
+
+export function checkBos(value: ValueOf<typeof bosConfig>, report: Report): void {
+  checkNamed(value, report)
+  checkKeys(value, report)
+}
+
+export function bosOptions({ bucket, endpoint, access_key: id, secret_key: secret }: ValueOf<typeof bosConfig>): S3Options {
+  const { scheme, host } = placeOf(endpoint)!
+  const region = /^([a-z]+)\.bcebos\.com$/.exec(host)?.[1] ?? ''
+  // buckets have a second address for S3's protocol
+  const place = { name: `bos://${bucket}`, url: `${scheme}://${region === '' ? host : `s3.${host}`}/${bucket}/` }
+  return relativeOf(place, accountOf(region, id, secret), httpConfig.defaults())
+}
+
+/** Huawei's Object Storage Service. */
+export const obsConfig = struct('obs.Config', {
+  bucket: field(text()),
+  endpoint: field(text()),
+  access_key: field(text()),
+  secret_key: field(secret()),
+  max_retries: field(int()),
+  http_config: field(httpConfig, httpConfig.defaults()),
+})
+
+export function checkObs(value: ValueOf<typeof obsConfig>, report: Report): void {
+  checkNamed(value, report)
+  checkKeys(value, report)
+}
+
+export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsConfig>): S3Options {
+  const { scheme, host } = placeOf(endpoint)!
+  const region = /^obs\.([a-z0-9-]+)\./.exec(host)?.[1] ?? ''
+  const place = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
+  return relativeOf(place, accountOf(region, value.access_key, value.secret_key), value.http_config, attemptsOf(value.max_retries))
+}
+
+type Place = Readonly<{ scheme: string; host: string }>
+
+/** Null if the text is neither a host nor a URL without a path. */
+function placeOf(endpoint: string): Place | null {
+  const [, scheme = 'https', host] = /^(?:(https?):\/\/)?([^/\s:]+(?::\d+)?)\/?$/.exec(endpoint) ?? []
+  return host === undefined ? null : { scheme, host }
+}
+
+const notAPlace = (endpoint: string): string => `${quote(endpoint)} is neither a host nor a URL without a path`
+
+function checkNamed({ bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>, report: Report): void {
+  if (bucket === '') report('bucket', 'missing')
+  if (placeOf(endpoint) === null) report('endpoint', endpoint === '' ? 'missing' : notAPlace(endpoint))
+}
+
+function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, report: Report): void {
+  if (value.access_key === '' || value.secret_key.isEmpty) report('access_key', 'access_key or secret_key is missing')
+}
+
+function relativeOf(
+  place: Pick<S3Options, 'name' | 'url'>,
+  account: SigV4Options,
+  http: ValueOf<typeof httpConfig>,
+  attempts = 0,
+): S3Options {
+  return {
+    ...place,
+    bucketInHost: '',
+    account: { ...account, region: account.region || 'us-east-1' },
+    likelyRegion: '',
+    dualStack: false,
+    sessionToken: '',
+    stsEndpoint: '',
+    signatureVersion: 4,
+    customerKeyFile: '',
+    ...toTransport(http, retryPolicy(attempts)),
+    putHeaders: {},
+    partBytes: partBytesDefault,
+    listsByMarker: true,
+    checksum: 'md5',
+  }
+}

@@ -1,0 +1,53 @@
+// The API of Docker's engine, for containers and for swarms. Source: prometheus discovery/moby.
+import { defaultHttpClientOptions, type HttpClientOptions } from '../model/http-options.ts'
+import { listOf, type Api } from '../cloud/api.ts'
+import { fieldsOf, keyed, type Meta } from './meta-labels.ts'
+
+type Host = Readonly<{ host: string; http: HttpClientOptions }>
+export type Filters = readonly Readonly<{ name: string; values: readonly string[] }>[]
+
+type Network = Readonly<{ Id: string; Labels?: Readonly<Record<string, string>> | null }>
+
+/** `http_config` applies only to http and https. A socket or tcp:// has no options. */
+export function engineHttp({ host, http }: Host): HttpClientOptions {
+  return /^https?:/i.test(host) ? http : defaultHttpClientOptions
+}
+
+export class DockerEngine {
+  readonly #base: string
+  readonly #unixSocket: string | undefined
+  /** The version of the API that the engine reports, such as `1.40`. */
+  #version: string | null = null
+
+  constructor({ host }: Host) {
+    const isSocket = host.startsWith('unix://')
+    this.#unixSocket = isSocket ? host.slice('unix://'.length) : undefined
+    this.#base = isSocket ? 'http://docker' : host.replace(/^tcp:/i, 'http:').replace(/\/+$/, '')
+  }
+
+  async list<T>(api: Api, path: string, filters: Filters = []): Promise<readonly T[]> {
+    const unixSocket = this.#unixSocket
+    if (this.#version === null) {
+      const { headers } = await api.request(`${this.#base}/_ping`, { unixSocket })
+      this.#version = headers['api-version'] ?? '1.24'
+    }
+    const wanted: Record<string, Record<string, boolean>> = {}
+    for (const { name, values } of filters) for (const value of values.toSorted()) (wanted[name] ??= {})[value] = true
+    const query = Object.keys(wanted).length === 0 ? '' : `?filters=${encodeURIComponent(JSON.stringify(wanted))}`
+    return listOf(await api.json<readonly T[] | null>(`${this.#base}/v${this.#version}${path}${query}`, { unixSocket }))
+  }
+
+  /** The labels of every network, by its id. */
+  async networks(api: Api): Promise<ReadonlyMap<string, Meta>> {
+    const networks = await this.list<Network>(api, '/networks')
+    return new Map(
+      networks.map((network) => [
+        network.Id,
+        {
+          ...fieldsOf(network, 'Id Name Scope Internal=false Ingress=false', 'network_'),
+          ...keyed('network_label_', network.Labels),
+        },
+      ]),
+    )
+  }
+}

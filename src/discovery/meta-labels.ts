@@ -1,0 +1,74 @@
+// Helpers for labels that all mechanisms share.
+import { labelsFrom, type Labels } from '../model/labels.ts'
+
+/** Replaces characters that a label's name can't contain by `_`. Source: prometheus util/strutil.SanitizeLabelName. */
+export function sanitized(text: string): string {
+  return text.replace(/[^a-zA-Z0-9_]/gu, '_')
+}
+
+/** `host:port`, with brackets around an IPv6 address. */
+export function hostPort(host: string, port: number | string): string {
+  return `${/[:%]/.test(host) ? `[${host}]` : host}:${port}`
+}
+
+/** Suffixes of label names, and their values. Missing and empty values give no label. */
+export type Meta = Readonly<Record<string, string | number | boolean | null | undefined>>
+
+/** The labels of a target: with the prefix `__meta_x_`, the key `name` becomes `__meta_x_name`. */
+export function targetLabels(prefix: string, address: string, ...metas: readonly Meta[]): Labels {
+  const pairs: [string, string][] = [['__address__', address]]
+  for (const meta of metas) for (const name in meta) pairs.push([prefix + name, String(meta[name] ?? '')])
+  return labelsFrom(pairs)
+}
+
+/** Suffixes of label names from keys that users chose: `label_` and `a.b` become `label_a_b`. */
+export function keyed(start: string, values: Readonly<Record<string, string | null>> | null | undefined): Meta {
+  return Object.fromEntries(Object.entries(values ?? {}).map(([key, value]) => [start + sanitized(key), value]))
+}
+
+type Field = Readonly<{ path: readonly string[]; label: string; missing: string }>
+const parsed = new Map<string, readonly Field[]>()
+
+/** `KmsKeyId` → `kms_key_id`, `MultiAZ` → `multi_az` */
+export function snakeCase(name: string): string {
+  return name
+    .replace(/([a-z0-9])([A-Z])/g, '$1_$2')
+    .replace(/([A-Z])([A-Z][a-z])/g, '$1_$2')
+    .toLowerCase()
+}
+
+/** See `fieldsOf`. Each text is parsed once, because it is used for every target. */
+export function readNames(names: string): readonly Field[] {
+  const fields =
+    parsed.get(names) ??
+    Array.from(names.matchAll(/([^\s:=]+)(?::([^\s=]+))?(?:=(\S+))?/g), ([, from, to, missing = '']) => {
+      const path = from!.split('.')
+      return { path, label: to ?? path.map(snakeCase).join('_'), missing }
+    })
+  parsed.set(names, fields)
+  return fields
+}
+
+/**
+ * Labels for fields of an answer, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of the field `vmState`. A dot leads
+ * into a nested object, a colon precedes a label name that can't be derived, and an equals sign the value for a missing field.
+ */
+export function fieldsOf(answer: object, names: string, start = ''): Meta {
+  const valueAt = (path: readonly string[]): unknown =>
+    path.reduce<unknown>((value, key) => (value as Readonly<Record<string, unknown>> | null | undefined)?.[key], answer)
+  return Object.fromEntries(readNames(names).map(({ path, label, missing }) => [start + label, (valueAt(path) ?? missing) as Meta[string]]))
+}
+
+/** Joins items as `,a,b,`: with a separator on both sides, a regular expression finds each item in any position. Returns '' for no items. */
+export function listed(items: readonly string[] | null | undefined, separator = ','): string {
+  return items === null || items === undefined || items.length === 0 ? '' : separator + items.join(separator) + separator
+}
+
+/** Merges label sets. If several contain the same name, the last one applies. */
+export function merged(...sets: readonly Labels[]): Labels {
+  const some = sets.filter((set) => set.length > 0)
+  if (some.length === 1) return some[0]!
+  const pairs: [string, string][] = []
+  for (const set of some) for (let i = 0; i < set.length; i += 2) pairs.push([set[i]!, set[i + 1]!])
+  return labelsFrom(pairs)
+}

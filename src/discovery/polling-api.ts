@@ -1,0 +1,40 @@
+// The basis of mechanisms that regularly request all objects from an HTTP API.
+import { Api } from '../cloud/api.ts'
+import { environmentProxy, type HttpClientOptions } from '../model/http-options.ts'
+import type { Labels } from '../model/labels.ts'
+import type { HttpClient } from '../ports/http.ts'
+import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
+import { refreshing } from './refresh.ts'
+
+type Polled = Readonly<{ kind: string; refreshIntervalMs: number; http: HttpClientOptions }>
+
+/**
+ * A mechanism whose targets are one group, which `find` returns. If `find` throws, the last targets are kept.
+ * @param find gets a second client for logins, which uses the section's own proxy, or else the one that the environment names.
+ */
+export function pollingApi(
+  options: Polled,
+  config: string,
+  ports: DiscoveryPorts,
+  find: (api: Api, logins: () => Api) => Promise<readonly Labels[]>,
+): Mechanism {
+  const { kind, refreshIntervalMs: intervalMs } = options
+  const client = ports.http.client(options.http)
+  const isProxyNamed = options.http.proxyUrl !== undefined || options.http.proxyFromEnvironment === true
+  let loginClient: HttpClient | null = null
+  const logins = (): HttpClient => (loginClient ??= isProxyNamed ? client : ports.http.client({ ...options.http, ...environmentProxy }))
+  const refresh = async (signal: AbortSignal) => {
+    const by = (through: HttpClient): Api => new Api(through, ports.clock, intervalMs, ports.userAgent, signal)
+    const targets = await find(by(client), () => by(logins()))
+    return [{ source: kind, targets, labels: [] }]
+  }
+  const inner = refreshing({ name: kind, config, intervalMs, refresh }, ports)
+  return {
+    start: (emit) => inner.start(emit),
+    stop: () => {
+      inner.stop()
+      void client.close()
+      void loginClient?.close()
+    },
+  }
+}

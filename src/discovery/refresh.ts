@@ -1,0 +1,56 @@
+import { messageOf } from '../base/errors.ts'
+import type { TargetGroup } from '../model/target-group.ts'
+import type { Timer } from '../ports/clock.ts'
+import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
+
+/**
+ * A mechanism that refreshes its targets at the start and then every `intervalMs`. A failed refresh is counted, and the last targets are kept.
+ * Refreshes never overlap: if one takes longer than the interval, the next follows immediately.
+ * `name` is the mechanism and `config` the set that contains it, as labels of the metrics.
+ */
+export function refreshing(
+  options: Readonly<{
+    name: string
+    config: string
+    intervalMs: number
+    refresh: (signal: AbortSignal) => Promise<readonly TargetGroup[]>
+  }>,
+  ports: DiscoveryPorts,
+): Mechanism {
+  const stopped = new AbortController()
+  let timer: Timer | null = null
+  const { clock, log, metrics, trouble } = ports
+  const { name, config, intervalMs } = options
+  return {
+    start(emit) {
+      metrics.refreshFailures.labels(name, config)
+      metrics.refreshDuration.labels(name, config)
+      metrics.refreshDurationHistogram.labels(name)
+      const round = async (): Promise<void> => {
+        const started = clock.monotonicMs()
+        let found: readonly TargetGroup[] | null = null
+        let failure: string | null = null
+        try {
+          found = await options.refresh(stopped.signal)
+        } catch (thrown) {
+          failure = messageOf(thrown)
+        }
+        if (stopped.signal.aborted) return // its metrics have been removed
+        const tookMs = clock.monotonicMs() - started
+        metrics.refreshDuration.labels(name, config).observe(tookMs / 1000)
+        metrics.refreshDurationHistogram.labels(name).observe(tookMs / 1000)
+        timer = clock.after(Math.max(0, intervalMs - tookMs), () => void round())
+        trouble('', failure ?? '')
+        if (failure !== null) {
+          metrics.refreshFailures.labels(name, config).inc()
+          log.error({ discovery: name, config, err: failure }, 'Unable to refresh target groups')
+        } else if (found !== null) emit(found)
+      }
+      void round()
+    },
+    stop() {
+      stopped.abort()
+      timer?.cancel()
+    },
+  }
+}

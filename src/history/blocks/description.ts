@@ -1,0 +1,107 @@
+// meta.json of a block in a bucket, as Thanos writes it, and the little of it that stays in memory: a bucket may have tens of thousands of blocks.
+// Source: thanos pkg/block/metadata/meta.go.
+import { utf8Text } from '../../base/bytes.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { count, fail, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
+import { labelsFromObject, type Labels } from '../../model/labels.ts'
+import { isUlid } from '../../tsdb/block/ulid.ts'
+
+export type HistoryBlock = Readonly<{
+  ulid: string
+  /** Samples lie in [minTime, maxTime), ms. */
+  minTime: number
+  maxTime: number
+  /** The external labels of the server that wrote the block. Blocks with equal labels share one object. */
+  labels: Labels
+  /** Distance of the points in ms; 0: samples as they were scraped. */
+  resolutionMs: number
+  level: number
+  /** The blocks cut from a head that this block was merged from, as numbers, ascending. */
+  sources: Float64Array
+  series: number
+  samples: number
+  indexBytes: number
+  /** Bytes of chunks/000001, 000002, … */
+  segmentBytes: readonly number[]
+}>
+
+const ulid = textOf(isUlid, 'a ULID')
+const stringMap: Shape<Record<string, string>> = (value, path) => {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) fail(path, 'not an object')
+  for (const [name, one] of Object.entries(value)) text(one, `${path}.${name}`)
+  return value as Record<string, string>
+}
+const metaShape = object({
+  ulid,
+  minTime: integer,
+  maxTime: integer,
+  stats: withDefault(object({ numSamples: withDefault(count, 0), numSeries: withDefault(count, 0) }), { numSamples: 0, numSeries: 0 }),
+  compaction: object({ level: integer, sources: withDefault(list(ulid), []) }),
+  thanos: withDefault<Readonly<{
+    labels: Record<string, string>
+    downsample: { resolution: number }
+    files: readonly Readonly<{ rel_path: string; size_bytes: number }>[]
+  }> | null>(
+    object({
+      files: withDefault(list(object({ rel_path: text, size_bytes: withDefault(count, 0) })), []),
+      labels: (value, path) => (value === null || value === undefined ? {} : stringMap(value, path)),
+      downsample: withDefault(object({ resolution: withDefault(count, 0) }), { resolution: 0 }),
+    }),
+    null,
+  ),
+})
+
+/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
+export function readDescription(
+  bytes: Uint8Array,
+  path: string,
+  files: Readonly<{ indexBytes: number; segmentBytes: readonly number[] }>,
+): HistoryBlock {
+  try {
+    const meta = metaShape(JSON.parse(utf8Text(bytes)), '')
+    // without this section nobody knows which server the samples are from, and Thanos refuses such blocks too
+    if (meta.thanos === null) fail('thanos', 'missing: no program has uploaded this block for Thanos')
+    for (const { rel_path: name, size_bytes: bytes } of meta.thanos.files) {
+      const segment = /^chunks\/(\d+)$/.exec(name)?.[1]
+      const there = name === 'index' ? files.indexBytes : segment === undefined ? bytes : (files.segmentBytes[Number(segment) - 1] ?? 0)
+      if (there !== bytes) fail('', `${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`)
+    }
+    return {
+      ulid: meta.ulid,
+      minTime: meta.minTime,
+      maxTime: meta.maxTime,
+      labels: interned(labelsFromObject(meta.thanos.labels)),
+      resolutionMs: meta.thanos.downsample.resolution,
+      level: meta.compaction.level,
+      sources: Float64Array.from(meta.compaction.sources, sourceNumber).sort(),
+      series: meta.stats.numSeries,
+      samples: meta.stats.numSamples,
+      indexBytes: files.indexBytes,
+      segmentBytes: files.segmentBytes,
+    }
+  } catch (thrown) {
+    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
+  }
+}
+
+const known = new Map<string, Labels>()
+
+/** The one object that all blocks with these labels share. */
+export function interned(labels: Labels): Labels {
+  const key = JSON.stringify(labels)
+  const same = known.get(key)
+  if (same === undefined) known.set(key, labels)
+  return same ?? labels
+}
+
+const letters = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
+
+/** A ULID as a number: 51 bits of its time and random letters distinguish the blocks of any bucket, in a tenth of the text's memory. */
+export function sourceNumber(name: string): number {
+  const bitsOf = (from: number, to: number): number => {
+    let bits = 0
+    for (let i = from; i < to; i++) bits = (bits * 32 + letters.indexOf(name[i]!)) % 2 ** 26
+    return bits
+  }
+  return (bitsOf(0, 10) ^ bitsOf(16, 21)) * 2 ** 25 + bitsOf(21, 26)
+}

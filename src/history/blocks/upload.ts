@@ -1,0 +1,64 @@
+// Uploads a block as Thanos does: chunks, index, and meta.json last, because readers ignore a block without this file. Source: thanos pkg/block/block.go, Upload.
+import type { Cancellation } from '../../base/cancel.ts'
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { labelsToObject, type Labels } from '../../model/labels.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { encodeMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { uploadOf, type Bucket, type UploadSource } from '../buckets/bucket.ts'
+
+export type UploadedAs = Readonly<{
+  /** The external labels. */
+  labels: Labels
+  /** Which program wrote the block: Thanos tells blocks of a sidecar from those of its compactor. */
+  source: 'sidecar' | 'compactor'
+  resolutionMs: number
+  nowMs: number
+}>
+
+/** A block that is already complete in the bucket is overwritten with the same bytes. Throws as the bucket and the disk do. */
+export async function uploadBlock(
+  bucket: Bucket,
+  disk: Disk,
+  directory: string,
+  meta: BlockMeta,
+  as: UploadedAs,
+  signal?: Cancellation,
+): Promise<void> {
+  const segments = disk.list(`${directory}/chunks`).map((name) => `chunks/${name}`)
+  const files = [...segments, 'index'].map((path) => ({ rel_path: path, size_bytes: disk.stat(`${directory}/${path}`).sizeBytes }))
+  for (const { rel_path: path, size_bytes: sizeBytes } of files) {
+    const file = disk.open(`${directory}/${path}`, 'read')
+    const source: UploadSource = {
+      sizeBytes,
+      read(offset, length) {
+        const bytes = new Uint8Array(length)
+        file.read(bytes, offset)
+        return bytes
+      },
+    }
+    try {
+      await bucket.put(`${meta.ulid}/${path}`, source, signal)
+    } finally {
+      file.close()
+    }
+  }
+  await bucket.put(`${meta.ulid}/meta.json`, uploadOf(describedForThanos(meta, files, as)), signal)
+}
+
+function describedForThanos(
+  meta: BlockMeta,
+  files: readonly Readonly<{ rel_path: string; size_bytes: number }>[],
+  { labels, source, resolutionMs, nowMs }: UploadedAs,
+): Uint8Array {
+  const plain = JSON.parse(utf8Text(encodeMeta({ ...meta, shard: null }))) as Record<string, unknown>
+  const thanos = {
+    version: 1,
+    labels: labelsToObject(labels),
+    downsample: { resolution: resolutionMs },
+    source,
+    files: [...files, { rel_path: 'meta.json' }],
+    index_stats: {},
+    upload_time: new Date(nowMs).toISOString(),
+  }
+  return utf8Bytes(JSON.stringify({ ...plain, thanos }, null, '\t') + '\n')
+}

@@ -1,0 +1,132 @@
+// A container in Azure Blob Storage. Source: learn.microsoft.com "Blob service REST API".
+import type { Cancellation } from '../../base/cancel.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
+import { md5 } from '../../base/digests.ts'
+import type { AzureOptions } from '../../config/objstore/clouds.ts'
+import { azureTokens, type AzureIdentity } from '../../cloud/azure.ts'
+import { readXml } from '../../cloud/xml.ts'
+import type { HttpAnswer } from '../../ports/http.ts'
+import { azureSignature } from './azure-signature.ts'
+import { BucketClient } from './client.ts'
+import { aheadMsOf, loginApi, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
+import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+
+const serviceVersion = '2021-12-02'
+/** Larger objects are uploaded in blocks of this size. */
+const blockBytes = 4 << 20
+/** Azure refuses signatures whose time is a quarter of an hour off. */
+const skewMsMin = 5 * 60_000
+
+export class AzureBucket implements Bucket {
+  readonly name: string
+  readonly #options: AzureOptions
+  readonly #prefix: string
+  readonly #ports: BucketPorts
+  readonly #client: BucketClient
+  readonly #token: () => Promise<Record<string, string>>
+  #aheadMs = 0
+
+  constructor(options: AzureOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
+    this.name = `azure://${options.account}/${options.container}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.#options = options
+    this.#prefix = options.prefix
+    this.#ports = ports
+    this.#client = new BucketClient(options, ports)
+    const authorize = azureTokens(identityOf(options), `${options.resource}/.default`, 'https://login.microsoftonline.com', ports)
+    const logins = loginApi(ports, options.http)
+    this.#token = () => authorize(logins)
+  }
+
+  async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
+    let marker = ''
+    do {
+      const query = { restype: 'container', comp: 'list', prefix: this.#prefix + prefix, ...(marker !== '' && { marker }) }
+      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal })
+      const result = readXml(body, 'EnumerationResults')
+      yield (
+        result
+          .get('Blobs')
+          .all('Blob')
+          // accounts with a hierarchical namespace list directories as well
+          .filter((blob) => blob.get('Properties', 'ResourceType').text !== 'directory')
+          .map((blob) => ({
+            key: blob.get('Name').text.slice(this.#prefix.length),
+            sizeBytes: Number(blob.get('Properties', 'Content-Length').text),
+          }))
+      )
+      marker = result.get('NextMarker').text
+    } while (marker !== '')
+  }
+
+  async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
+    const headers = rangeHeader(range, 'x-ms-range')
+    const { body } = await this.#ask('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
+    return wholePart(body, range, `${this.name}/${key}`)
+  }
+
+  async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
+    const { timeoutMs } = this.#options
+    const write = async (body: Uint8Array, query: Readonly<Record<string, string>>, more: Readonly<Record<string, string>>) => {
+      const headers = { 'content-md5': Buffer.from(md5(body)).toString('base64'), 'content-type': 'application/octet-stream', ...more }
+      await this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs })
+    }
+    if (source.sizeBytes <= blockBytes) return write(source.read(0, source.sizeBytes), {}, { 'x-ms-blob-type': 'BlockBlob' })
+    // Azure removes blocks that were never committed after a week
+    const blocks: string[] = []
+    for (let at = 0; at < source.sizeBytes; at += blockBytes) {
+      const blockid = Buffer.from(String(blocks.length).padStart(6, '0')).toString('base64')
+      await write(source.read(at, Math.min(blockBytes, source.sizeBytes - at)), { comp: 'block', blockid }, {})
+      blocks.push(`<Latest>${blockid}</Latest>`)
+    }
+    await write(utf8Bytes(`<?xml version="1.0" encoding="utf-8"?><BlockList>${blocks.join('')}</BlockList>`), { comp: 'blocklist' }, {})
+  }
+
+  async remove(key: string): Promise<void> {
+    await this.#ask('remove', { method: 'DELETE', key, headers: { 'x-ms-delete-snapshots': 'include' } })
+  }
+
+  close(): Promise<void> {
+    return this.#client.close()
+  }
+
+  /** @param verb for messages: `cannot ‹verb› azure://…`. */
+  #ask(verb: string, asked: ObjectRequest): Promise<HttpAnswer> {
+    const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
+    return this.#client.run({ verb, what, request: asked, send: () => this.#send(asked), mend: (code, answer) => this.#mend(code, answer) })
+  }
+
+  async #mend(code: string, answer: HttpAnswer): Promise<boolean> {
+    if (code === 'ContainerNotFound' && this.#options.createsContainer) {
+      const { status } = await this.#send({ method: 'PUT', key: '', query: { restype: 'container' } })
+      return status === 201 || status === 409
+    }
+    if (answer.status !== 403 || this.#options.accountKey.isEmpty) return false
+    const aheadMs = aheadMsOf(answer, this.#ports.clock)
+    const isSkewed = Math.abs(aheadMs - this.#aheadMs) > skewMsMin
+    if (isSkewed) this.#aheadMs = aheadMs
+    return isSkewed
+  }
+
+  async #send(asked: ObjectRequest): Promise<HttpAnswer> {
+    const { method, key, headers, body } = asked
+    const { url: container, account, accountKey, signedQuery } = this.#options
+    const { clock, userAgent } = this.#ports
+    const url = container + (key === '' ? '' : `/${(this.#prefix + key).split('/').map(encodeURIComponent).join('/')}`)
+    const query = [queryText(asked.query), signedQuery.reveal()].filter((part) => part !== '').join('&')
+    const all: Record<string, string> = {
+      ...headers,
+      'user-agent': userAgent,
+      'x-ms-date': new Date(clock.nowMs() + this.#aheadMs).toUTCString(),
+      'x-ms-version': serviceVersion,
+    }
+    const signed = { method, url: query === '' ? url : `${url}?${query}`, headers: all, bodyBytes: body?.length ?? 0 }
+    if (!accountKey.isEmpty) all['authorization'] = azureSignature(signed, account, accountKey.reveal())
+    else if (signedQuery.isEmpty) Object.assign(all, await this.#token())
+    return this.#client.request(requestTo(url, query, all, asked))
+  }
+}
+
+function identityOf({ tenantId, clientId, clientSecret, machineClientId }: AzureOptions): AzureIdentity {
+  if (!clientSecret.isEmpty) return { kind: 'secret', tenantId, clientId, secret: clientSecret.reveal() }
+  return machineClientId === '' ? { kind: 'sdk', tenantId: '' } : { kind: 'machine', clientId: machineClientId }
+}

@@ -1,0 +1,32 @@
+// Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its protocol), gcs.ts, azure.ts.
+import type { Cancellation } from '../../base/cancel.ts'
+
+export type BucketObject = Readonly<{ key: string; sizeBytes: number }>
+export type ByteRange = Readonly<{ offset: number; length: number }>
+
+/** Content of an upload. Any part can be read again when a request is repeated. */
+export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, length: number) => Uint8Array }>
+
+/**
+ * Objects by key; a key is a path without a leading slash. Readers see only whole objects: one that is half uploaded does not exist for them.
+ * Throws PromhiveError with a message that names bucket and key: NOT_FOUND (no such object), STORAGE_FULL (no room left), CONFIG_INVALID (the credentials, or no such
+ * bucket), UNAVAILABLE (no answer, or none in time). test/conformance/bucket.ts is the contract.
+ */
+export interface Bucket {
+  /** For messages: `s3://name/prefix` or a directory. */
+  readonly name: string
+  /** All objects whose keys begin with `prefix`, in byte order of the keys, page by page. */
+  list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]>
+  /** The whole object, or a part of it, which must lie within it. */
+  get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array>
+  /** Creates or replaces an object. */
+  put(key: string, source: UploadSource, signal?: Cancellation): Promise<void>
+  /** Does nothing where there is no such object. */
+  remove(key: string): Promise<void>
+  close(): Promise<void>
+}
+
+/** Bytes in memory as something to upload. */
+export function uploadOf(bytes: Uint8Array): UploadSource {
+  return { sizeBytes: bytes.length, read: (offset, length) => bytes.subarray(offset, offset + length) }
+}

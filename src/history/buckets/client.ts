@@ -1,0 +1,169 @@
+// The HTTP client of a bucket: limits concurrent requests, retries those that may succeed later, and turns the errors of all services into the same PromhiveErrors.
+import type { Cancellation } from '../../base/cancel.ts'
+import { messageOf, PromhiveError, type ErrorCode } from '../../base/errors.ts'
+import type { BucketTransport } from '../../config/objstore/http.ts'
+import type { HttpAnswer, HttpClient, HttpRequest } from '../../ports/http.ts'
+import { errorIn, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
+
+type Operation = Readonly<{
+  /** For messages: `cannot ‹verb› ‹what›`. */
+  verb: string
+  what: string
+  request: ObjectRequest
+  /** Signs and sends the request. Called for each attempt. */
+  send: () => Promise<HttpAnswer>
+  /** Tries to remove the cause of an error response. True: the request is sent again, once for each kind of error. */
+  mend: (code: string, answer: HttpAnswer) => boolean | Promise<boolean>
+}>
+
+/** An upload gets time for its body at this rate, 256 kB/s, in addition to its timeout. */
+const uploadBytesPerMs = 256
+/** S3 reports these problems with credentials with status 400. */
+const credentialCodes = /^(ExpiredToken|ExpiredTokenException|InvalidToken|TokenRefreshRequired)$/
+const configurationCodes = /^(NoSuchBucket|ContainerNotFound|BucketNotFound|AuthorizationHeaderMalformed|PermanentRedirect)$/
+
+export class BucketClient {
+  readonly #transport: BucketTransport
+  readonly #ports: BucketPorts
+  readonly #client: HttpClient
+  #running = 0
+  /** Requests that wait for a free connection, oldest first. */
+  readonly #waiting = new Set<() => void>()
+  #isClosed = false
+
+  constructor(transport: BucketTransport, ports: BucketPorts) {
+    this.#transport = transport
+    this.#ports = ports
+    this.#client = ports.http.client(transport.http)
+  }
+
+  /** Makes one attempt. */
+  async request(request: HttpRequest): Promise<HttpAnswer> {
+    const { retries, trace } = this.#transport
+    const { clock, logger } = this.#ports
+    await this.#acquire(request.signal)
+    const startedMs = clock.monotonicMs()
+    // headers are not logged, because they have credentials
+    const log = (result: Readonly<Record<string, unknown>>): void => {
+      const ms = Math.round(clock.monotonicMs() - startedMs)
+      if (trace) logger?.debug({ method: request.method, url: request.url, ms, ...result }, 'request to the bucket')
+    }
+    try {
+      if (request.signal?.aborted === true) throw new PromhiveError('QUERY_CANCELED', 'context canceled')
+      const answer = await this.#client.request({ ...request, timeoutMs: retries.attemptTimeoutMs || timeoutOf(request) })
+      log({ status: answer.status, requestId: answer.headers['x-amz-request-id'] ?? '' })
+      return answer
+    } catch (thrown) {
+      log({ err: messageOf(thrown) })
+      throw thrown
+    } finally {
+      this.#release()
+    }
+  }
+
+  /** Resolves to a successful response, or to the 404 for an object that was to be removed. Throws as a Bucket does. */
+  async run({ verb, what, request, send, mend }: Operation): Promise<HttpAnswer> {
+    const { clock } = this.#ports
+    const { readAttempts, writeAttempts, delayMs, delayMsMax, attemptTimeoutMs } = this.#transport.retries
+    const attempts = request.method === 'GET' ? readAttempts : writeAttempts
+    const untilMs = attemptTimeoutMs > 0 ? Infinity : clock.monotonicMs() + timeoutOf(request)
+    const mended = new Set<string>()
+    for (let attempt = 1; ;) {
+      let failure: Failure
+      try {
+        const answer = await send()
+        const { status } = answer
+        if ((status >= 200 && status <= 299) || (status === 404 && verb === 'remove')) return answer
+        const { code } = errorIn(answer)
+        if (!mended.has(`${status} ${code}`) && (await mend(code, answer))) {
+          mended.add(`${status} ${code}`)
+          continue
+        }
+        failure = failureOfResponse(answer, verb)
+      } catch (thrown) {
+        failure = failureOfTransport(thrown)
+      }
+      const waitMs = Math.min(delayMs * 2 ** (attempt - 1), delayMsMax)
+      if (!failure.isTransient || attempt++ >= attempts || this.#isClosed || clock.monotonicMs() + waitMs >= untilMs)
+        throw new PromhiveError(failure.code, `cannot ${verb} ${what}: ${failure.why}`, failure.detail, failure.cause)
+      await untilCancelled(clock.sleep(waitMs), request.signal)
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.#client.close()
+  }
+
+  /** Waits until fewer requests than the limit are running, or until this one is cancelled. */
+  async #acquire(signal: Cancellation | undefined): Promise<void> {
+    const { concurrencyMax } = this.#transport
+    while (concurrencyMax > 0 && this.#running >= concurrencyMax && signal?.aborted !== true) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      this.#waiting.add(resolve)
+      await untilCancelled(promise, signal)
+      this.#waiting.delete(resolve)
+    }
+    this.#running++
+  }
+
+  #release(): void {
+    this.#running--
+    const [next] = this.#waiting
+    if (next === undefined) return
+    this.#waiting.delete(next)
+    next()
+  }
+}
+
+function timeoutOf({ timeoutMs = readTimeoutMs, body }: Pick<ObjectRequest, 'timeoutMs' | 'body'>): number {
+  return timeoutMs + Math.floor((body?.length ?? 0) / uploadBytesPerMs)
+}
+
+async function untilCancelled(wait: Promise<void>, signal: Cancellation | undefined): Promise<void> {
+  if (signal?.aborted === true) return
+  const { promise, resolve } = Promise.withResolvers<void>()
+  signal?.addEventListener('abort', resolve)
+  await Promise.race([wait, promise])
+  signal?.removeEventListener('abort', resolve)
+}
+
+type Failure = Readonly<{ code: ErrorCode; why: string; isTransient: boolean; detail: Record<string, unknown>; cause?: unknown }>
+
+function failureOfTransport(thrown: unknown): Failure {
+  const { code = 'UNAVAILABLE', detail = {} } = thrown instanceof PromhiveError ? thrown : {}
+  // DISCOVERY: an error response of the service that issues tokens
+  const loginStatus = code === 'DISCOVERY' ? Number(detail['status']) : 0
+  const isInvalid = code === 'CONFIG_INVALID' || [400, 401, 403].includes(loginStatus)
+  return {
+    code: isInvalid ? 'CONFIG_INVALID' : code === 'QUERY_CANCELED' ? code : 'UNAVAILABLE',
+    why: messageOf(thrown),
+    isTransient: code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT' || loginStatus >= 500,
+    detail: {},
+    cause: thrown,
+  }
+}
+
+/** Whether a response says that the credentials are wrong or have expired. */
+export function refusesCredentials(status: number, code: string): boolean {
+  return status === 401 || status === 403 || credentialCodes.test(code)
+}
+
+function failureOfResponse(answer: HttpAnswer, verb: string): Failure {
+  const { status } = answer
+  const { code, message } = errorIn(answer)
+  const failure = (result: ErrorCode, why: string, isTransient = false): Failure => ({
+    code: result,
+    why: message === '' ? why : `${why}: ${message}`,
+    isTransient,
+    detail: { status },
+  })
+  const said = code || `status ${status}`
+  if (status === 507 || /StorageFull|QuotaExceeded|InsufficientCapacity/.test(code)) return failure('STORAGE_FULL', said)
+  if (refusesCredentials(status, code)) return failure('CONFIG_INVALID', `the credentials are refused (${said})`)
+  if (status === 404 && verb === 'list') return failure('CONFIG_INVALID', code || 'there is no such bucket')
+  if (configurationCodes.test(code)) return failure('CONFIG_INVALID', said)
+  if (status === 404) return failure('NOT_FOUND', said)
+  // 499 is nginx' status for a connection that has closed
+  return failure('UNAVAILABLE', said, [408, 429, 499].includes(status) || status >= 500 || code === 'RequestTimeout')
+}

@@ -1,0 +1,80 @@
+// The bucket that a configuration names. When the bucket refuses the credentials, the configuration is read again, because it may have new ones by now.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Bucket, BucketObject } from './bucket.ts'
+import { objstoreConfigOf, openBucket } from './open.ts'
+import type { BucketPorts } from './requests.ts'
+
+export class ConfiguredBucket implements Bucket {
+  readonly #read: () => string
+  readonly #path: string
+  readonly #ports: BucketPorts
+  #text: string
+  #bucket: Bucket
+
+  /** @param path for messages. Throws CONFIG_INVALID, and as `read` does. */
+  constructor(read: () => string, path: string, ports: BucketPorts) {
+    this.#read = read
+    this.#path = path
+    this.#ports = ports
+    this.#text = read()
+    this.#bucket = this.#open(this.#text)
+  }
+
+  get name(): string {
+    return this.#bucket.name
+  }
+
+  async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
+    const used = this.#bucket
+    let lastKey = Buffer.alloc(0)
+    try {
+      for await (const page of used.list(...args)) {
+        if (page.length > 0) lastKey = Buffer.from(page.at(-1)!.key)
+        yield page
+      }
+    } catch (thrown) {
+      if (!this.#isReplaced(used, thrown)) throw thrown
+      for await (const page of this.#bucket.list(...args)) yield page.filter(({ key }) => Buffer.compare(Buffer.from(key), lastKey) > 0)
+    }
+  }
+
+  get(...args: Parameters<Bucket['get']>): Promise<Uint8Array> {
+    return this.#run((bucket) => bucket.get(...args))
+  }
+  put(...args: Parameters<Bucket['put']>): Promise<void> {
+    return this.#run((bucket) => bucket.put(...args))
+  }
+  remove(key: string): Promise<void> {
+    return this.#run((bucket) => bucket.remove(key))
+  }
+  close(): Promise<void> {
+    return this.#bucket.close()
+  }
+
+  async #run<T>(operation: (bucket: Bucket) => Promise<T>): Promise<T> {
+    const used = this.#bucket
+    try {
+      return await operation(used)
+    } catch (thrown) {
+      if (!this.#isReplaced(used, thrown)) throw thrown
+      return operation(this.#bucket)
+    }
+  }
+
+  /** Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that failed, possibly from a concurrent request. */
+  #isReplaced(used: Bucket, thrown: unknown): boolean {
+    if (used !== this.#bucket) return true
+    if (!(thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID')) return false
+    const text = this.#read()
+    if (text === this.#text) return false
+    this.#bucket = this.#open(text)
+    this.#text = text
+    // resolves when the requests in progress have ended, which this one need not wait for
+    void used.close()
+    return true
+  }
+
+  #open(text: string): Bucket {
+    return openBucket(objstoreConfigOf(text, this.#path, this.#ports.logger), this.#ports)
+  }
+}

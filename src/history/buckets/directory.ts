@@ -1,0 +1,109 @@
+// A bucket that is a directory (`type: FILESYSTEM`): for one machine, for disks that several machines share, and for trying things out.
+import { PromhiveError } from '../../base/errors.ts'
+import { compareText } from '../../model/labels.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+
+/** Suffix of files that are being written. Thanos writes in place, so its half-written files cannot be distinguished from complete ones. */
+const draftSuffix = '.promhive-draft'
+const pageObjects = 1_000
+const copiedAtOnceBytes = 4 << 20
+
+export class DirectoryBucket implements Bucket {
+  readonly name: string
+  readonly #disk: Disk
+  readonly #directory: string
+
+  /** @param prefix of all keys: '' or a path that ends with a slash. */
+  constructor(disk: Disk, directory: string, prefix = '') {
+    this.#directory = directory.replace(/(?<=.)\/+$/, '')
+    this.name = `${this.#directory}/${prefix}`.slice(0, -1)
+    this.#disk = disk
+  }
+
+  async *list(prefix: string): AsyncIterable<readonly BucketObject[]> {
+    // a disk that is not mounted must not look like an empty bucket
+    if (!this.#disk.exists(this.#directory))
+      throw new PromhiveError('UNAVAILABLE', `cannot list ${this.name}: there is no directory ${this.#directory}`)
+    let page: BucketObject[] = []
+    for (const object of this.#below('', prefix)) {
+      page.push(object)
+      if (page.length < pageObjects) continue
+      yield page
+      page = []
+    }
+    yield page
+  }
+
+  async get(key: string, range?: ByteRange): Promise<Uint8Array> {
+    const path = this.#path(key)
+    if (range === undefined) return this.#disk.read(path)
+    const file = this.#disk.open(path, 'read')
+    try {
+      const bytes = new Uint8Array(range.length)
+      const got = file.read(bytes, range.offset)
+      if (got < range.length)
+        throw new PromhiveError('UNAVAILABLE', `cannot read ${path}: it ends after ${range.offset + got} bytes`, { path })
+      return bytes
+    } finally {
+      file.close()
+    }
+  }
+
+  async put(key: string, source: UploadSource): Promise<void> {
+    const path = this.#path(key)
+    const draft = path + draftSuffix
+    const directory = path.slice(0, path.lastIndexOf('/'))
+    makeDurableDirectory(this.#disk, directory)
+    const file = this.#disk.open(draft, 'create')
+    let finished = false
+    try {
+      for (let at = 0; at < source.sizeBytes; at += copiedAtOnceBytes)
+        file.write(source.read(at, Math.min(copiedAtOnceBytes, source.sizeBytes - at)), at)
+      await file.sync()
+      finished = true
+    } finally {
+      file.close()
+      if (!finished) this.#disk.remove(draft)
+    }
+    this.#disk.rename(draft, path)
+    this.#disk.syncDirectory(directory)
+  }
+
+  async remove(key: string): Promise<void> {
+    const path = this.#path(key)
+    if (!this.#disk.exists(path)) return
+    this.#disk.remove(path)
+    // object storage has no directories that could be left empty
+    for (let at = path.lastIndexOf('/'); at > this.name.length; at = path.lastIndexOf('/', at - 1)) {
+      const directory = path.slice(0, at)
+      if (this.#disk.list(directory).length > 0) return this.#disk.syncDirectory(directory)
+      this.#disk.remove(directory)
+    }
+    this.#disk.syncDirectory(this.name)
+  }
+
+  async close(): Promise<void> {}
+
+  /** @param directory '' or a path that ends with a slash. */
+  *#below(directory: string, prefix: string): Generator<BucketObject> {
+    const isWanted = (key: string): boolean => key.startsWith(prefix) || prefix.startsWith(key)
+    const found: (BucketObject & { isDirectory: boolean })[] = []
+    for (const name of this.#disk.list(`${this.name}/${directory}`)) {
+      const path = directory + name
+      if (name.endsWith(draftSuffix) || !isWanted(path)) continue
+      const { isDirectory, sizeBytes } = this.#disk.stat(`${this.name}/${path}`)
+      found.push({ key: isDirectory ? `${path}/` : path, sizeBytes, isDirectory })
+    }
+    // sorted by the whole key, because a slash sorts after some characters that names may have
+    found.sort((a, b) => compareText(a.key, b.key))
+    for (const { key, sizeBytes, isDirectory } of found) {
+      if (isDirectory) yield* this.#below(key, prefix)
+      else if (key.startsWith(prefix)) yield { key, sizeBytes }
+    }
+  }
+
+  #path(key: string): string {
+    return `${this.name}/${key}`
+  }
+}

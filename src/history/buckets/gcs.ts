@@ -1,0 +1,40 @@
+// A bucket in Google Cloud Storage. Its XML API has the protocol of S3 with Google's tokens. Source: cloud.google.com/storage/docs/xml-api/reference-methods.
+import { crc32c } from '../../base/crc32c.ts'
+import type { GcsOptions } from '../../config/objstore/clouds.ts'
+import { googleLogin } from '../../cloud/google.ts'
+import { BucketClient } from './client.ts'
+import { loginApi, type BucketPorts } from './requests.ts'
+import { S3Bucket } from './s3.ts'
+
+const scope = 'https://www.googleapis.com/auth/devstorage.read_write'
+
+/** Throws CONFIG_INVALID for credentials of a kind that is not supported. */
+export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, ports: BucketPorts): S3Bucket {
+  const { bucket, serviceAccount, http, timeoutMs, partBytes } = options
+  const login = googleLogin(ports, scope, { text: serviceAccount.reveal() })
+  const logins = loginApi(ports, http)
+  const dialect = {
+    name: `gs://${bucket}`,
+    url: () => `https://storage.googleapis.com/${bucket}/`,
+    client: new BucketClient({ ...options, http: { ...login.http, ...http } }, ports),
+    timeoutMs,
+    partBytes,
+    putHeaders: {},
+    contentHeaders: {},
+    listsByMarker: false,
+    checksumHeaders: (body: Uint8Array) => ({ 'x-goog-hash': `crc32c=${crc32cText(body)}` }),
+    sign: async ({ headers }: Readonly<{ headers: Readonly<Record<string, string>> }>) => ({
+      'user-agent': ports.userAgent,
+      ...headers,
+      ...(await login.authorize(logins)),
+    }),
+    mend: () => false,
+  }
+  return new S3Bucket(dialect, options.prefix)
+}
+
+export function crc32cText(body: Uint8Array): string {
+  const bytes = new Uint8Array(4)
+  new DataView(bytes.buffer).setUint32(0, crc32c(body))
+  return Buffer.from(bytes).toString('base64')
+}

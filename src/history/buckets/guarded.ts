@@ -1,0 +1,88 @@
+// Counts the requests to a bucket. After a failure, further requests fail at once for a while, so that not every query waits for a bucket that does not answer.
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Bucket, BucketObject } from './bucket.ts'
+
+/** How long requests fail without being sent. */
+const restMs = 10_000
+
+export const operationNames = ['list', 'get', 'put', 'remove'] as const
+export type OperationName = (typeof operationNames)[number]
+export type Traffic = {
+  requests: Record<OperationName, number>
+  failures: Record<OperationName, number>
+  readBytes: number
+  writtenBytes: number
+}
+
+export class GuardedBucket implements Bucket {
+  readonly #bucket: Bucket
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly traffic: Traffic = {
+    requests: { list: 0, get: 0, put: 0, remove: 0 },
+    failures: { list: 0, get: 0, put: 0, remove: 0 },
+    readBytes: 0,
+    writtenBytes: 0,
+  }
+  #trouble: Readonly<{ thrown: PromhiveError; atMs: number }> | null = null
+
+  constructor(bucket: Bucket, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#bucket = bucket
+    this.#clock = clock
+  }
+
+  get name(): string {
+    return this.#bucket.name
+  }
+
+  /** Why the bucket could not be used the last time; null where it could. */
+  get trouble(): string | null {
+    return this.#trouble === null ? null : messageOf(this.#trouble.thrown)
+  }
+
+  /** Always sent, because listing is how the server finds out that a bucket is back. */
+  async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
+    const pages = this.#bucket.list(...args)[Symbol.asyncIterator]()
+    for (;;) {
+      const page = await this.#count('list', () => pages.next(), true)
+      if (page.done === true) return
+      yield page.value
+    }
+  }
+
+  async get(...args: Parameters<Bucket['get']>): Promise<Uint8Array> {
+    const bytes = await this.#count('get', () => this.#bucket.get(...args))
+    this.traffic.readBytes += bytes.length
+    return bytes
+  }
+
+  async put(...args: Parameters<Bucket['put']>): Promise<void> {
+    await this.#count('put', () => this.#bucket.put(...args))
+    this.traffic.writtenBytes += args[1].sizeBytes
+  }
+
+  remove(key: string): Promise<void> {
+    return this.#count('remove', () => this.#bucket.remove(key))
+  }
+
+  close(): Promise<void> {
+    return this.#bucket.close()
+  }
+
+  async #count<T>(operation: OperationName, send: () => Promise<T>, always = false): Promise<T> {
+    const trouble = this.#trouble
+    if (!always && trouble !== null && this.#clock.monotonicMs() - trouble.atMs < restMs) throw trouble.thrown
+    this.traffic.requests[operation]++
+    try {
+      const answer = await send()
+      this.#trouble = null
+      return answer
+    } catch (thrown) {
+      this.traffic.failures[operation]++
+      // other errors do not affect further requests: a full bucket can still be read, and one missing object says nothing about the others
+      if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'CONFIG_INVALID'))
+        this.#trouble = { thrown, atMs: this.#clock.monotonicMs() }
+      throw thrown
+    }
+  }
+}

@@ -1,0 +1,199 @@
+// A bucket in Oracle's cloud. Source: docs.oracle.com "Object Storage Service API".
+import type { Cancellation } from '../../base/cancel.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { md5 } from '../../base/digests.ts'
+import { Secret } from '../../base/secret.ts'
+import { decodeText, parseJsonText } from '../../base/text-file.ts'
+import type { OciOptions } from '../../config/objstore/oci-swift.ts'
+import { OciLogin, type OciIdentity } from '../../cloud/oci.ts'
+import { ociUrl } from '../../cloud/oci-regions.ts'
+import type { Api } from '../../cloud/api.ts'
+import type { HttpAnswer } from '../../ports/http.ts'
+import { BucketClient } from './client.ts'
+import {
+  aheadMsOf,
+  completed,
+  loginApi,
+  queryText,
+  rangeHeader,
+  requestTo,
+  wholePart,
+  type BucketPorts,
+  type ObjectRequest,
+} from './requests.ts'
+import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+
+/** Oracle refuses signatures whose time is five minutes off. */
+const skewMsMin = 2 * 60_000
+
+type Listed = Readonly<{ objects?: readonly Readonly<{ name: string; size?: number }>[]; nextStartWith?: string | null }>
+
+export class OciBucket implements Bucket {
+  readonly name: string
+  readonly #options: OciOptions
+  readonly #prefix: string
+  readonly #ports: BucketPorts
+  readonly #client: BucketClient
+  readonly #login: OciLogin
+  readonly #logins: Api
+  readonly #region: string
+  /** URL of the bucket, without a slash at its end; null: not known yet. */
+  #url: string | null = null
+
+  /** Throws as reading the profile of Oracle's tools does. */
+  constructor(options: OciOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
+    this.name = `oci://${options.bucket}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.#options = options
+    this.#prefix = options.prefix
+    this.#ports = ports
+    this.#client = new BucketClient(options, ports)
+    this.#logins = loginApi(ports, options.http)
+    const { identity, region } = identityOf(options, ports)
+    this.#login = new OciLogin(identity, ports)
+    this.#region = region
+  }
+
+  async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
+    let start = ''
+    do {
+      const query = { prefix: this.#prefix + prefix, fields: 'name,size', limit: '1000', ...(start !== '' && { start }) }
+      const { objects = [], nextStartWith } = await this.#json<Listed>('list', { method: 'GET', key: '', query, signal })
+      yield objects.map(({ name, size = 0 }) => ({ key: name.slice(this.#prefix.length), sizeBytes: size }))
+      start = nextStartWith ?? ''
+    } while (start !== '')
+  }
+
+  async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
+    const { body } = await this.#ask('read', { method: 'GET', key, headers: rangeHeader(range), bytesMax: range?.length ?? 0, signal })
+    return wholePart(body, range, `${this.name}/${key}`)
+  }
+
+  async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
+    const { partBytes, timeoutMs } = this.#options
+    const write = (body: Uint8Array, query: Readonly<Record<string, string>>, folder?: 'u'): Promise<HttpAnswer> => {
+      const headers = { 'content-md5': Buffer.from(md5(body)).toString('base64'), 'content-type': 'application/octet-stream' }
+      return this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
+    }
+    if (source.sizeBytes <= partBytes) return void (await write(source.read(0, source.sizeBytes), {}))
+    const object = this.#prefix + key
+    const { uploadId } = await this.#json<Readonly<{ uploadId: string }>>(
+      'write',
+      { method: 'POST', key: '', body: utf8Bytes(JSON.stringify({ object })), signal },
+      'u',
+    )
+    try {
+      const partsToCommit: Readonly<{ partNum: number; etag: string }>[] = []
+      for (let at = 0, partNum = 1; at < source.sizeBytes; at += partBytes, partNum++) {
+        const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
+        const { headers } = await write(body, { uploadId, uploadPartNum: String(partNum) }, 'u')
+        partsToCommit.push({ partNum, etag: headers['etag'] ?? '' })
+      }
+      const body = utf8Bytes(JSON.stringify({ partsToCommit }))
+      const committing = this.#ask('write', { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs }, 'u')
+      await completed(committing, this, { key, sizeBytes: source.sizeBytes })
+    } catch (thrown) {
+      // parts of an unfinished upload cost money until the upload is aborted
+      await this.#ask('remove', { method: 'DELETE', key, query: { uploadId } }, 'u').catch(() => {})
+      throw thrown
+    }
+  }
+
+  async remove(key: string): Promise<void> {
+    await this.#ask('remove', { method: 'DELETE', key })
+  }
+
+  close(): Promise<void> {
+    return this.#client.close()
+  }
+
+  async #json<T>(verb: string, asked: ObjectRequest, folder?: 'u'): Promise<T> {
+    return parseJsonText(new TextDecoder().decode((await this.#ask(verb, asked, folder)).body)) as T
+  }
+
+  /** @param verb for messages: `cannot ‹verb› oci://…`. @param folder `o` has objects, `u` unfinished uploads. */
+  async #ask(verb: string, asked: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpAnswer> {
+    const object = asked.key === '' ? '' : `/${encodeURIComponent(this.#prefix + asked.key)}`
+    const url = `${await this.#bucketUrl()}/${folder}${object}`
+    const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
+    return this.#client.run({ verb, what, request: asked, send: () => this.#send(url, asked), mend: (_, answer) => this.#mend(answer) })
+  }
+
+  async #send(url: string, asked: ObjectRequest): Promise<HttpAnswer> {
+    const { method, headers, body } = asked
+    const query = queryText(asked.query)
+    const signed = await this.#login.headers(
+      this.#logins,
+      method,
+      query === '' ? url : `${url}?${query}`,
+      method === 'POST' ? body : undefined,
+    )
+    const all = { 'user-agent': this.#ports.userAgent, accept: '*/*', ...headers, ...signed }
+    return this.#client.request(requestTo(url, query, all, asked))
+  }
+
+  /** Buckets are in the namespace of their tenancy, which the service tells. */
+  async #bucketUrl(): Promise<string> {
+    if (this.#url === null) {
+      const region = this.#region || (await this.#login.region(this.#logins))
+      const service = `${ociUrl('objectstorage', region, this.#ports.environment)}/n`
+      const request = { method: 'GET', key: '' } as const
+      const send = (): Promise<HttpAnswer> => this.#send(`${service}/`, request)
+      const { body } = await this.#client.run({
+        verb: 'find',
+        what: this.name,
+        request,
+        send,
+        mend: (_, answer) => this.#mend(answer),
+      })
+      const namespace = parseJsonText(new TextDecoder().decode(body)) as string
+      this.#url = `${service}/${encodeURIComponent(namespace)}/b/${encodeURIComponent(this.#options.bucket)}`
+    }
+    return this.#url
+  }
+
+  #mend(answer: HttpAnswer): boolean {
+    if (answer.status !== 401) return false
+    this.#login.forget()
+    const aheadMs = aheadMsOf(answer, this.#ports.clock)
+    if (Math.abs(aheadMs - this.#login.aheadMs) > skewMsMin) this.#login.aheadMs = aheadMs
+    return true
+  }
+}
+
+function identityOf(options: OciOptions, ports: BucketPorts): Readonly<{ identity: OciIdentity; region: string }> {
+  const { provider, tenancy, user, fingerprint, key, passphrase, region } = options
+  const files = { keyFile: '', keyPassphraseFile: '' }
+  if (provider === 'default') return profileOf(ports, region)
+  const auth = provider === 'raw' ? 'api_key' : 'instance_principal'
+  return { identity: { auth, tenancy, user, fingerprint, key, keyPassphrase: passphrase, ...files }, region }
+}
+
+/** The profile DEFAULT of ~/.oci/config, which Oracle's own tools use. */
+function profileOf({ disk, environment }: BucketPorts, region: string): Readonly<{ identity: OciIdentity; region: string }> {
+  const home = environment['HOME'] ?? ''
+  const path = environment['OCI_CONFIG_FILE'] || `${home}/.oci/config`
+  const settings = new Map<string, string>()
+  let section = 'DEFAULT'
+  for (const line of decodeText(disk.read(path)).split(/\r?\n/)) {
+    section = /^\s*\[(.+)\]\s*$/.exec(line)?.[1] ?? section
+    const [, name, value] = /^\s*([a-z_]+)\s*=\s*(.*?)\s*$/.exec(line) ?? []
+    if (section === 'DEFAULT' && name !== undefined) settings.set(name, value!)
+  }
+  const setting = (name: string): string => settings.get(name) ?? ''
+  for (const name of ['tenancy', 'user', 'fingerprint', 'key_file'])
+    if (setting(name) === '')
+      throw new PromhiveError('CONFIG_INVALID', `cannot use the profile DEFAULT of ${path}: it has no ${name}`, { path })
+  return {
+    identity: {
+      auth: 'api_key',
+      tenancy: setting('tenancy'),
+      user: setting('user'),
+      fingerprint: setting('fingerprint'),
+      keyFile: setting('key_file').replace(/^~/, home),
+      keyPassphrase: new Secret(setting('pass_phrase')),
+      keyPassphraseFile: '',
+    },
+    region: region || setting('region'),
+  }
+}

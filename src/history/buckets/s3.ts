@@ -1,0 +1,163 @@
+// A bucket in S3, or in another service with its protocol. Source: docs.aws.amazon.com "Amazon S3 API reference".
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
+import { md5 } from '../../base/digests.ts'
+import type { S3Options } from '../../config/objstore/s3.ts'
+import { readXml } from '../../cloud/xml.ts'
+import type { HttpAnswer } from '../../ports/http.ts'
+import { BucketClient } from './client.ts'
+import { completed, errorIn, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
+import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { S3Signer, type UnsignedRequest } from './s3-signer.ts'
+
+/** Differences between the services that speak S3's protocol. */
+export type S3Dialect = Readonly<{
+  /** Name of the bucket in messages: `s3://name`. */
+  name: string
+  /** URL of the bucket, with a slash at its end. It may change when the region is discovered. */
+  url: () => string
+  client: BucketClient
+  /** Longest wait for the answer to an upload. */
+  timeoutMs: number
+  /** Larger objects are uploaded in parts of this size; 0: never in parts. */
+  partBytes: number
+  putHeaders: Readonly<Record<string, string>>
+  /** Headers of all requests that read or write the content of an object. */
+  contentHeaders: Readonly<Record<string, string>>
+  /** Whether lists are asked for by version 1 of the API: each page begins after a key, not at a token. */
+  listsByMarker: boolean
+  /** Headers with the checksum of a body, which the service verifies. */
+  checksumHeaders: (body: Uint8Array) => Readonly<Record<string, string>>
+  sign: (request: UnsignedRequest) => Promise<Record<string, string>>
+  mend: (code: string, answer: HttpAnswer) => boolean | Promise<boolean>
+}>
+
+export class S3Bucket implements Bucket {
+  readonly name: string
+  readonly #dialect: S3Dialect
+  readonly #prefix: string
+
+  /** @param prefix '' or a path that ends with a slash. */
+  constructor(dialect: S3Dialect, prefix: string) {
+    this.name = `${dialect.name}${prefix === '' ? '' : `/${prefix.slice(0, -1)}`}`
+    this.#dialect = dialect
+    this.#prefix = prefix
+  }
+
+  async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
+    const { listsByMarker } = this.#dialect
+    const [version, position] = listsByMarker ? [{}, 'marker'] : [{ 'list-type': '2' }, 'continuation-token']
+    let from = ''
+    do {
+      const query = { ...version, prefix: this.#prefix + prefix, ...(from !== '' && { [position]: from }) }
+      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal })
+      const result = readXml(body, 'ListBucketResult')
+      const keys = result.all('Contents').map((one) => one.get('Key').text)
+      yield result.all('Contents').map((one, i) => ({ key: keys[i]!.slice(this.#prefix.length), sizeBytes: Number(one.get('Size').text) }))
+      const next = listsByMarker ? result.get('NextMarker').text || (keys.at(-1) ?? '') : result.get('NextContinuationToken').text
+      from = result.get('IsTruncated').text === 'true' ? next : ''
+    } while (from !== '')
+  }
+
+  async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
+    const headers = { ...this.#dialect.contentHeaders, ...rangeHeader(range) }
+    const { body } = await this.#ask('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
+    return wholePart(body, range, `${this.name}/${key}`)
+  }
+
+  async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
+    const { partBytes, putHeaders, contentHeaders, checksumHeaders, timeoutMs } = this.#dialect
+    if (partBytes > 0 && source.sizeBytes > partBytes) return this.#putInParts(key, source, partBytes, signal)
+    const body = source.read(0, source.sizeBytes)
+    await this.#ask('write', {
+      method: 'PUT',
+      key,
+      headers: { ...putHeaders, ...contentHeaders, ...checksumHeaders(body) },
+      body,
+      signal,
+      timeoutMs,
+    })
+  }
+
+  async remove(key: string): Promise<void> {
+    await this.#ask('remove', { method: 'DELETE', key })
+  }
+
+  close(): Promise<void> {
+    return this.#dialect.client.close()
+  }
+
+  async #putInParts(key: string, source: UploadSource, partBytes: number, signal?: Cancellation): Promise<void> {
+    const { putHeaders, contentHeaders, checksumHeaders, timeoutMs } = this.#dialect
+    const headers = { ...putHeaders, ...contentHeaders }
+    const created = await this.#ask('write', { method: 'POST', key, query: { uploads: '' }, headers, signal })
+    const uploadId = readXml(created.body, 'InitiateMultipartUploadResult').get('UploadId').text
+    try {
+      const parts: string[] = []
+      for (let at = 0, number = 1; at < source.sizeBytes; at += partBytes, number++) {
+        const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
+        const query = { partNumber: String(number), uploadId }
+        const partHeaders = { ...contentHeaders, ...checksumHeaders(body) }
+        const answer = await this.#ask('write', { method: 'PUT', key, query, headers: partHeaders, body, signal, timeoutMs })
+        const tag = answer.headers['etag'] ?? ''
+        parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${tag}</ETag></Part>`)
+      }
+      const body = utf8Bytes(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`)
+      const completing = this.#ask('write', { method: 'POST', key, query: { uploadId }, headers: contentHeaders, body, signal, timeoutMs })
+      await completed(completing, this, { key, sizeBytes: source.sizeBytes })
+    } catch (thrown) {
+      // parts of an unfinished upload cost money until the upload is aborted
+      await this.#ask('remove', { method: 'DELETE', key, query: { uploadId } }).catch(() => {})
+      throw thrown
+    }
+  }
+
+  /** @param verb for messages: `cannot ‹verb› s3://…`. */
+  #ask(verb: string, asked: ObjectRequest): Promise<HttpAnswer> {
+    const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
+    const { client, mend } = this.#dialect
+    return client.run({ verb, what, request: asked, send: () => this.#send(asked), mend })
+  }
+
+  async #send(asked: ObjectRequest): Promise<HttpAnswer> {
+    const { method, key, headers = {}, body } = asked
+    const { url: bucket, sign, client } = this.#dialect
+    const url = bucket() + (key === '' ? '' : (this.#prefix + key).split('/').map(encodeURIComponent).join('/'))
+    const query = queryText(asked.query)
+    const signed = await sign({ method, url: query === '' ? url : `${url}?${query}`, headers, body })
+    const answer = await client.request(requestTo(url, query, signed, asked))
+    // completing an upload takes long, so its status is sent first, and an error is only in the body
+    const hasFailed = method === 'POST' && answer.status === 200 && errorIn(answer).code !== ''
+    return hasFailed ? { ...answer, status: 500 } : answer
+  }
+}
+
+/** Throws CONFIG_INVALID if the key for SSE-C cannot be used. */
+export function s3Bucket(options: S3Options & Readonly<{ prefix: string }>, ports: BucketPorts): S3Bucket {
+  const contentHeaders = options.customerKeyFile === '' ? {} : customerKeyHeaders(options.customerKeyFile, ports)
+  const client = new BucketClient(options, ports)
+  const signer = new S3Signer(options, ports, client)
+  const dialect: S3Dialect = {
+    ...options,
+    url: () => signer.url,
+    client,
+    contentHeaders,
+    checksumHeaders: (body) => (options.checksum === 'md5' ? { 'content-md5': base64(md5(body)) } : {}),
+    sign: (request) => signer.sign(request),
+    mend: (code, answer) => signer.mend(code, answer),
+  }
+  return new S3Bucket(dialect, options.prefix)
+}
+
+const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
+
+function customerKeyHeaders(path: string, { disk }: BucketPorts): Record<string, string> {
+  const key = disk.exists(path) ? disk.read(path) : null
+  if (key?.length !== 32) {
+    const why = key === null ? 'there is no such file' : `it has ${key.length} bytes, not 32`
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ${path} as the key for SSE-C: ${why}`, { path })
+  }
+  const name = 'x-amz-server-side-encryption-customer'
+  return { [`${name}-algorithm`]: 'AES256', [`${name}-key`]: base64(key), [`${name}-key-md5`]: base64(md5(key)) }
+}

@@ -1,0 +1,168 @@
+// A container in OpenStack's object storage. Source: docs.openstack.org "Object Storage API".
+//
+// A large object is a list of parts. The parts are objects as well, below `segments/` or in a container of their own.
+import type { Cancellation } from '../../base/cancel.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
+import { hexOf, md5 } from '../../base/digests.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { parseJsonText } from '../../base/text-file.ts'
+import type { SwiftOptions } from '../../config/objstore/oci-swift.ts'
+import type { HttpAnswer } from '../../ports/http.ts'
+import { BucketClient } from './client.ts'
+import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
+import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { inParallel } from '../in-parallel.ts'
+import { swiftLogin, type SwiftLogin } from './swift-login.ts'
+
+const partsFolder = 'segments/'
+const pageObjects = 1_000
+
+/** The list of an object's parts is no larger than this. */
+const manifestBytesMax = 2 << 20
+const sizeRequestsAtOnce = 8
+
+/** `slo_etag` is only listed by servers that also list the right size of a static large object. */
+type Listed = Readonly<{ name: string; bytes?: number; hash?: string; last_modified?: string; slo_etag?: string }>
+
+const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
+
+export class SwiftBucket implements Bucket {
+  readonly name: string
+  readonly #options: SwiftOptions
+  readonly #prefix: string
+  readonly #ports: BucketPorts
+  readonly #client: BucketClient
+  readonly #access: SwiftLogin
+  /** By key: the real sizes of objects that may be manifests. */
+  readonly #sizes = new Map<string, Readonly<{ version: string; sizeBytes: number }>>()
+  #isRefused = false
+
+  constructor(options: SwiftOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
+    this.name = `swift://${options.container}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.#options = options
+    this.#prefix = options.prefix
+    this.#ports = ports
+    this.#client = new BucketClient(options, ports)
+    this.#access = swiftLogin(options, ports)
+  }
+
+  async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
+    const gone = new Set([...this.#sizes.keys()].filter((key) => key.startsWith(prefix)))
+    for await (const page of this.#pages(this.#options.container, this.#prefix + prefix, signal)) {
+      const listed = page
+        .filter(({ name }) => !name.startsWith(partsFolder))
+        .map((one) => ({ ...one, name: one.name.slice(this.#prefix.length) }))
+      const sizes = new Map<string, number | null>()
+      await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.name, await this.#sizeOf(one, signal)))
+      for (const { name } of listed) gone.delete(name)
+      yield listed.flatMap(({ name: key }) => (sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)! }]))
+    }
+    for (const key of gone) this.#sizes.delete(key)
+  }
+
+  async *#pages(container: string, prefix: string, signal?: Cancellation): AsyncIterable<readonly Listed[]> {
+    let marker = ''
+    do {
+      const query = { format: 'json', limit: String(pageObjects), prefix, ...(marker !== '' && { marker }) }
+      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal }, container)
+      const found = body.length === 0 ? [] : (parseJsonText(new TextDecoder().decode(body)) as readonly Listed[])
+      yield found
+      // servers may have smaller pages than were asked for, so only an empty one is the last
+      marker = found.at(-1)?.name ?? ''
+    } while (marker !== '')
+  }
+
+  /**
+   * Ceph lists a static large object with the size of its manifest, and all servers list a dynamic one as empty. So the size of an object that may be a manifest is
+   * requested, once for each version. Descriptions and marks of blocks are never large. Null if the object is gone.
+   */
+  async #sizeOf({ name: key, bytes = 0, hash, last_modified: modified, slo_etag }: Listed, signal?: Cancellation): Promise<number | null> {
+    if (bytes > manifestBytesMax || slo_etag !== undefined || key.endsWith('.json')) return bytes
+    const version = `${bytes} ${hash} ${modified}`
+    const known = this.#sizes.get(key)
+    if (known?.version === version) return known.sizeBytes
+    const first = await this.#firstByte(key, signal)
+    if (first === 'missing') return null
+    const sizeBytes = first === 'empty' ? 0 : Number(/\/(\d+)$/.exec(first.headers['content-range'] ?? '')?.[1] ?? first.body.length)
+    this.#sizes.set(key, { version, sizeBytes })
+    return sizeBytes
+  }
+
+  /** A response with the headers of an object. */
+  async #firstByte(key: string, signal?: Cancellation): Promise<HttpAnswer | 'missing' | 'empty'> {
+    try {
+      return await this.#ask('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return 'missing'
+      if (thrown instanceof PromhiveError && thrown.detail['status'] === 416) return 'empty'
+      throw thrown
+    }
+  }
+
+  async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
+    const { body } = await this.#ask('read', { method: 'GET', key, headers: rangeHeader(range), bytesMax: range?.length ?? 0, signal })
+    return wholePart(body, range, `${this.name}/${key}`)
+  }
+
+  async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
+    const { partBytes, partsContainer: container, isDynamic, timeoutMs } = this.#options
+    const write = async (path: string, body: Uint8Array, query = {}): Promise<string> => {
+      const etag = hexOf(md5(body))
+      // the server verifies the checksum; that of a list of parts would be another one
+      const headers = { 'content-type': 'application/octet-stream', ...(Object.keys(query).length === 0 && { etag }) }
+      await this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, path)
+      return etag
+    }
+    const path = `${this.#options.container}/${this.#prefix}${key}`
+    if (source.sizeBytes <= partBytes) return void (await write(path, source.read(0, source.sizeBytes)))
+    const partsPrefix = `${partsFolder}${this.#prefix}${key}/`
+    // parts of an earlier, longer upload would become the end of the object
+    if (isDynamic) await this.#removeParts(key, container, partsPrefix)
+    const parts: Readonly<{ path: string; etag: string; size_bytes: number }>[] = []
+    for (let at = 0; at < source.sizeBytes; at += partBytes) {
+      const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
+      const part = `${container}/${partsPrefix}${String(parts.length).padStart(8, '0')}`
+      parts.push({ path: `/${part}`, etag: await write(part, body), size_bytes: body.length })
+    }
+    if (!isDynamic) return void (await write(path, utf8Bytes(JSON.stringify(parts)), { 'multipart-manifest': 'put' }))
+    const headers = { 'x-object-manifest': encodePath(`${container}/${partsPrefix}`) }
+    await this.#ask('write', { method: 'PUT', key, headers, body: new Uint8Array(0), signal, timeoutMs })
+  }
+
+  async remove(key: string): Promise<void> {
+    // the headers tell whether the object has parts, which are removed with it
+    const first = await this.#firstByte(key)
+    const headers = typeof first === 'string' ? {} : first.headers
+    const isStatic = headers['x-static-large-object']?.toLowerCase() === 'true'
+    await this.#ask('remove', { method: 'DELETE', key, ...(isStatic && { query: { 'multipart-manifest': 'delete' } }) })
+    const [container, ...path] = decodeURIComponent(headers['x-object-manifest'] ?? '').split('/')
+    // only parts where this program and Thanos put them: another prefix may be that of other objects
+    if (path.join('/').startsWith(partsFolder) && path.length > 2)
+      await this.#removeParts(key, container!, `${path.join('/').replace(/\/$/, '')}/`)
+  }
+
+  async #removeParts(key: string, container: string, prefix: string): Promise<void> {
+    for await (const page of this.#pages(container, prefix))
+      for (const { name } of page) await this.#ask('remove', { method: 'DELETE', key }, `${container}/${name}`)
+  }
+
+  close(): Promise<void> {
+    return this.#client.close()
+  }
+
+  /** @param verb for messages: `cannot ‹verb› swift://…`. @param path container and object; default: those of the key. */
+  #ask(verb: string, asked: ObjectRequest, path?: string): Promise<HttpAnswer> {
+    const { key } = asked
+    const what = `${this.name}${key === '' ? '' : `/${key}`}`
+    const place = path ?? `${this.#options.container}${key === '' ? '' : `/${this.#prefix}${key}`}`
+    const send = async (): Promise<HttpAnswer> => {
+      const { url, token } = await this.#access(this.#isRefused)
+      this.#isRefused = false
+      const headers = { 'user-agent': this.#ports.userAgent, ...asked.headers, 'x-auth-token': token }
+      return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(asked.query), headers, asked))
+    }
+    // tokens end early where somebody revokes them
+    const mend = (_: string, { status }: HttpAnswer): boolean => (this.#isRefused = status === 401)
+    return this.#client.run({ verb, what, request: asked, send, mend })
+  }
+}

@@ -1,0 +1,89 @@
+// Writes blocks of downsampled points: from one finer block, or by joining several consecutive blocks of the same resolution.
+import type { Steps } from '../../base/steps.ts'
+import type { Labels } from '../../model/labels.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { compactedUlid, ulidFrom } from '../../tsdb/block/ulid.ts'
+import { BlockWriter, type BlockDescriptionToWrite } from '../../tsdb/block/writer.ts'
+import { decodeChunk, sampleCount } from '../../tsdb/chunks/decode.ts'
+import type { ChunkData } from '../../tsdb/chunks/encode.ts'
+import { mergedSeries } from '../../tsdb/compact/merge.ts'
+import { mergedDescription } from '../../tsdb/compact/plan.ts'
+import { downsampledEncoding, pointsIn } from './downsampled.ts'
+import { Downsampler } from './downsampler.ts'
+
+type Series = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
+
+/** Series written between two yields. */
+const seriesPerStep = 64
+
+/** Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the finer block. Null if no sample is a number. */
+export function downsampleBlock(
+  disk: Disk,
+  parent: string,
+  block: BlockReader,
+  from: number,
+  resolutionMs: number,
+): Steps<BlockMeta | null> {
+  const { ulid, minTime, maxTime, compaction } = block.meta
+  const name = ulidFrom(maxTime, `downsampled ${resolutionMs} ${ulid}`)
+  return write(disk, parent, name, { minTime, maxTime, compaction, shard: null }, downsampledSeries(block, from === 0, resolutionMs))
+}
+
+/** Joins several blocks of one resolution without changing their chunks. */
+export function joinCoarseBlocks(disk: Disk, parent: string, blocks: readonly BlockReader[]): Steps<BlockMeta | null> {
+  const metas = blocks.map(({ meta }) => meta)
+  const description = mergedDescription(metas)
+  const name = compactedUlid(description.maxTime, metas.map(({ ulid }) => ulid)) // prettier-ignore
+  return write(disk, parent, name, description, mergedSeries(blocks, description.minTime, description.maxTime))
+}
+
+function* downsampledSeries(block: BlockReader, isRaw: boolean, resolutionMs: number): Generator<Series> {
+  const downsampler = new Downsampler(resolutionMs)
+  const samples = new SampleColumns()
+  for (const ref of block.index.allPostings()) {
+    if (isRaw) {
+      samples.clear()
+      block.readSeries(ref, -Infinity, Infinity, samples)
+      downsampler.addSamples(samples)
+    } else
+      for (const { encoding, bytes } of block.chunksOf(ref, -Infinity, Infinity)) {
+        if (encoding === downsampledEncoding) {
+          downsampler.addPoints(bytes)
+          continue
+        }
+        // old versions of Thanos have left plain chunks in such blocks
+        samples.clear()
+        decodeChunk(encoding, bytes, -Infinity, Infinity, samples)
+        downsampler.addSamples(samples)
+      }
+    yield { labels: block.labelsOf(ref), chunks: downsampler.finish() }
+  }
+}
+
+function* write(
+  disk: Disk,
+  parent: string,
+  name: string,
+  description: BlockDescriptionToWrite,
+  all: Iterable<Series>,
+): Steps<BlockMeta | null> {
+  const writer = new BlockWriter(disk, parent, name)
+  let finished = false
+  try {
+    let series = 0
+    let points = 0
+    for (const { labels, chunks } of all) {
+      writer.add(labels, chunks)
+      for (const { encoding, bytes } of chunks) points += encoding === downsampledEncoding ? pointsIn(bytes) : sampleCount(encoding, bytes)
+      if (++series % seriesPerStep === 0) yield
+    }
+    const meta = yield* writer.finishing(() => description)
+    finished = true
+    return meta && { ...meta, stats: { ...meta.stats, numSamples: points, numFloatSamples: 0, numHistogramSamples: 0 } }
+  } finally {
+    if (!finished) writer.abort()
+  }
+}

@@ -1,0 +1,34 @@
+// Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the counter's true last value, with the same timestamp.
+import type { SampleColumns } from '../../model/samples.ts'
+
+/**
+ * Appends one counter without resets. Source: thanos pkg/compact/downsample/downsample.go, ApplyCounterResetsSeriesIterator.
+ * @param pieces in the order of time; where they overlap, the first one counts.
+ * @returns the true last value; NaN where there is none.
+ */
+export function joinCounters(pieces: Iterable<SampleColumns>, into: SampleColumns): number {
+  let lastMs = -Infinity
+  let lastValue = NaN
+  let total = 0
+  for (const { length, times, values } of pieces) {
+    for (let i = 0; i < length; i++) {
+      const value = values[i]!
+      if (value !== value) continue
+      const time = times[i]!
+      if (time > lastMs) {
+        total = lastMs === -Infinity ? value : total + (value >= lastValue ? value - lastValue : value)
+        into.push(time, total)
+        lastMs = time
+        lastValue = value
+      } else if (time === lastMs) lastValue = value
+    }
+  }
+  return lastValue
+}
+
+/** Shifts a counter so that it ends with its true last value: later samples, from other blocks or the storage, continue from that value. */
+export function endAt({ length, values }: SampleColumns, lastValue: number): void {
+  if (length === 0) return
+  const shift = values[length - 1]! - lastValue
+  if (shift !== 0) for (let i = 0; i < length; i++) values[i]! -= shift
+}

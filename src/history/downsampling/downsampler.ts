@@ -1,0 +1,195 @@
+// Downsamples one series, from samples or from finer points. downsampled.ts describes the chunks. Source: thanos
+// pkg/compact/downsample/downsample.go.
+//
+// The growth of a float counter between two chunks is known, because each chunk has its first and last true value. So finer points are merged only as whole chunks.
+// A native histogram has no such values; there a chunk ends where its counter is reset.
+import { assert } from '../../base/assert.ts'
+import { ByteWriter } from '../../base/bytes.ts'
+import { add, boundsMatch, withCounterReset } from '../../model/histogram-arithmetic.ts'
+import { detectReset } from '../../model/histogram-reset.ts'
+import { counterReset, type Histogram } from '../../model/histogram.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import { chunkEncoding } from '../../tsdb/chunks/decode.ts'
+import { encodeChunks, samplesPerChunk, type ChunkData } from '../../tsdb/chunks/encode.ts'
+import { encodeXor } from '../../tsdb/chunks/xor.ts'
+import { decodeParts, downsampledEncoding } from './downsampled.ts'
+
+export class Downsampler {
+  readonly #resolutionMs: number
+  readonly #count = new SampleColumns()
+  readonly #sum = new SampleColumns()
+  readonly #min = new SampleColumns()
+  readonly #max = new SampleColumns()
+  readonly #counter = new SampleColumns()
+  #chunks: ChunkData[] = []
+  /** Last millisecond of the window that is being filled, and the newest values in it. */
+  #endMs = -Infinity
+  #lastMs = -Infinity
+  #samples = 0
+  #total = 0
+  #lowest = Infinity
+  #highest = -Infinity
+  /** The first value of the chunk plus all growth since then, and the previous value. */
+  #grown = 0
+  #before = 0
+  /** The same for histograms; null while there are floats. */
+  #histograms: Histogram | null = null
+  #histogram: Histogram | null = null
+
+  constructor(resolutionMs: number) {
+    this.#resolutionMs = resolutionMs
+  }
+
+  /** All samples of the series, as they were scraped. */
+  addSamples({ times, values, histograms, length }: SampleColumns): void {
+    for (let i = 0; i < length; i++) {
+      const time = times[i]!
+      const histogram = histograms?.[i] ?? null
+      if (histogram !== null) {
+        if (!Number.isNaN(histogram.sum)) this.#addHistogram(time, 1, histogram, histogram)
+        continue
+      }
+      const value = values[i]!
+      if (Number.isNaN(value)) continue
+      if (this.#histogram !== null || (time > this.#endMs && this.#count.length >= samplesPerChunk - 1)) this.#cut()
+      this.#grow(time, value)
+      this.#addFloat(time, 1, value, value, value)
+    }
+  }
+
+  /** The next chunk of finer points. Throws PromhiveError DECODE. */
+  addPoints(chunk: Uint8Array): void {
+    const { count, sum, min, max, counter } = decodeParts(chunk)
+    if (sum.histograms !== null) {
+      for (let i = 0; i < count.length; i++)
+        this.#addHistogram(count.times[i]!, count.values[i]!, sum.histograms[i]!, counter.histograms?.[i] ?? sum.histograms[i]!)
+      return
+    }
+    if (this.#histogram !== null || this.#count.length >= samplesPerChunk - 1) this.#cut()
+    this.#grow(counter.times[0]!, counter.values[0]!)
+    for (let i = 0; i < count.length; i++) {
+      this.#grow(count.times[i]!, counter.values[i + 1]!)
+      this.#addFloat(count.times[i]!, count.values[i]!, sum.values[i]!, min.values[i]!, max.values[i]!)
+    }
+    this.#before = counter.values[counter.length - 1]!
+  }
+
+  /** The chunks of the series. The next series may follow. */
+  finish(): ChunkData[] {
+    this.#cut()
+    const chunks = this.#chunks
+    this.#chunks = []
+    return chunks
+  }
+
+  #grow(time: number, value: number): void {
+    if (this.#counter.length === 0) {
+      this.#counter.push(time, value)
+      this.#grown = value
+    } else this.#grown += value < this.#before ? value : value - this.#before
+    this.#before = value
+  }
+
+  #addFloat(time: number, samples: number, sum: number, min: number, max: number): void {
+    // the growth up to this point belongs to the new window, so the previous window is closed without it
+    this.#open(time)
+    this.#samples += samples
+    this.#total += sum
+    this.#lowest = Math.min(this.#lowest, min)
+    this.#highest = Math.max(this.#highest, max)
+    this.#closing = this.#grown
+  }
+  /** Value of the counter at the last point of the window. */
+  #closing = 0
+
+  #addHistogram(time: number, samples: number, sum: Histogram, counter: Histogram): void {
+    const follows = this.#histogram !== null && canFollow(counter, this.#histogram)
+    if (!follows || (time > this.#endMs && this.#count.length >= samplesPerChunk - 1)) this.#cut()
+    this.#open(time)
+    this.#samples += samples
+    this.#histograms = this.#histograms === null ? sum : add(this.#histograms, sum)!.result
+    this.#histogram = counter
+  }
+
+  #open(time: number): void {
+    if (time > this.#endMs) {
+      this.#close(this.#endMs)
+      this.#endMs = (Math.floor(time / this.#resolutionMs) + 1) * this.#resolutionMs - 1
+    }
+    this.#lastMs = time
+  }
+
+  #close(time: number): void {
+    if (this.#samples === 0) return
+    this.#count.push(time, this.#samples)
+    if (this.#histogram === null) {
+      this.#sum.push(time, this.#total)
+      this.#min.push(time, this.#lowest)
+      this.#max.push(time, this.#highest)
+      this.#counter.push(time, this.#closing)
+    } else {
+      const isGauge = this.#histogram.counterReset === counterReset.gauge
+      this.#sum.push(time, 0, asFloat(this.#histograms!, true))
+      this.#counter.push(time, 0, asFloat(this.#histogram, isGauge))
+    }
+    this.#samples = 0
+    this.#total = 0
+    this.#lowest = Infinity
+    this.#highest = -Infinity
+    this.#histograms = null
+  }
+
+  /** Ends the chunk. Later samples may be in the same window, so the last point gets the time of its newest sample, not the window's end. */
+  #cut(): void {
+    this.#close(Math.min(this.#endMs, this.#lastMs))
+    this.#endMs = -Infinity
+    const { length, times } = this.#count
+    if (length > 0) {
+      const maxTime = times[length - 1]!
+      if (this.#histogram === null) this.#counter.push(maxTime, this.#before)
+      const parts =
+        this.#histogram === null
+          ? [this.#count, this.#sum, this.#min, this.#max, this.#counter]
+          : [this.#count, this.#sum, null, null, this.#counter]
+      this.#chunks.push({ encoding: downsampledEncoding, minTime: times[0]!, maxTime, bytes: encodeParts(parts) })
+    }
+    for (const columns of [this.#count, this.#sum, this.#min, this.#max, this.#counter]) columns.clear()
+    this.#histogram = null
+  }
+}
+
+/** Whether both histograms fit into one chunk, and the counter was not reset between them. */
+function canFollow(next: Histogram, before: Histogram): boolean {
+  if (next.schema !== before.schema || next.zeroThreshold !== before.zeroThreshold || !boundsMatch(next.customBounds, before.customBounds))
+    return false
+  const isGauge = next.counterReset === counterReset.gauge
+  if (isGauge !== (before.counterReset === counterReset.gauge)) return false
+  // a reset hint refers to the previous sample, which may not be the one that is compared here
+  return isGauge || (next.counterReset !== counterReset.reset && !detectReset(withCounterReset(next, counterReset.unknown), before))
+}
+
+function asFloat(histogram: Histogram, isGauge: boolean): Histogram {
+  return { ...histogram, isFloat: true, counterReset: isGauge ? counterReset.gauge : counterReset.unknown }
+}
+
+function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
+  const out = new ByteWriter()
+  for (const part of parts) {
+    if (part === null) {
+      out.uvarint(0)
+      continue
+    }
+    let encoding: number = chunkEncoding.xor
+    let bytes: Uint8Array
+    if (part.histograms === null) bytes = encodeXor(part.times, part.bits, 0, part.length)
+    else {
+      const chunks = encodeChunks(part)
+      assert(chunks.length === 1, 'consecutive histograms do not fit into a chunk')
+      ;({ encoding, bytes } = chunks[0]!)
+    }
+    out.uvarint(bytes.length)
+    out.u8(encoding)
+    out.raw(bytes)
+  }
+  return out.written().slice()
+}

@@ -1,0 +1,81 @@
+// Decides which blocks of a server are due for downsampling, and which are older than the retention of their resolution. Source: thanos cmd/thanos/downsample.go,
+// pkg/compact/retention.go.
+//
+//   samples ─ when their two days are over ─▶ 5 minutes ─ when their two weeks are over ─▶ 1 hour
+//
+// Unlike Thanos' compactor, this one removes no block before its coarser points have been made.
+import type { HistoryBlock } from '../blocks/description.ts'
+import { marks, type CatalogEntry } from '../catalog.ts'
+
+const hourMs = 3_600_000
+export const resolutionsMs = { raw: 0, fiveMinutes: 300_000, hour: hourMs } as const
+
+/** How long samples and points stay in the bucket, ms; 0: for ever. */
+export type HistoryRetention = Readonly<Record<keyof typeof resolutionsMs, number>>
+export const keepAll: HistoryRetention = { raw: 0, fiveMinutes: 0, hour: 0 }
+
+/** By resolution: the range of time after which blocks are no longer merged, but downsampled. */
+const rangesMs: ReadonlyMap<number, number> = new Map([
+  [resolutionsMs.raw, 48 * hourMs],
+  [resolutionsMs.fiveMinutes, 14 * 24 * hourMs],
+])
+
+export class Resolutions {
+  readonly #entries: readonly CatalogEntry[]
+  readonly #retention: HistoryRetention
+  readonly #nowMs: number
+  readonly #sources: ReadonlyMap<number, ReadonlySet<number>>
+
+  /** @param entries of one server, by start, without those that are marked for deletion or covered by others. */
+  constructor(entries: readonly CatalogEntry[], retention: HistoryRetention, nowMs: number) {
+    this.#entries = entries
+    this.#retention = retention
+    this.#nowMs = nowMs
+    const coarse = [resolutionsMs.fiveMinutes, resolutionsMs.hour] as const
+    this.#sources = new Map(
+      coarse.map((resolutionMs) => [
+        resolutionMs,
+        new Set(entries.flatMap(({ block }) => (block.resolutionMs === resolutionMs ? [...block.sources] : []))),
+      ]),
+    )
+  }
+
+  /** The blocks to downsample, and to which resolution. Blocks should be merged first. */
+  *due(): Generator<Readonly<{ entry: CatalogEntry; resolutionMs: number }>> {
+    for (const [from, rangeMs] of rangesMs) {
+      const all = this.#entries.filter(({ block }) => block.resolutionMs === from)
+      const newestMs = all.at(-1)?.block.minTime ?? -Infinity
+      let endMs = -Infinity
+      for (const [i, entry] of all.entries()) {
+        const { minTime, maxTime } = entry.block
+        // overlapping blocks are left for people to resolve, as in compaction
+        const isAlone = minTime >= endMs && maxTime <= (all[i + 1]?.block.minTime ?? Infinity)
+        endMs = Math.max(endMs, maxTime)
+        const resolutionMs = this.#missing(entry)
+        const isOver = (Math.floor(minTime / rangeMs) + 1) * rangeMs <= newestMs
+        if (resolutionMs !== null && isAlone && isOver) yield { entry, resolutionMs }
+      }
+    }
+  }
+
+  expired(): CatalogEntry[] {
+    return this.#entries.filter((entry) => this.#isOld(entry.block, entry.block.resolutionMs) && this.#missing(entry) === null)
+  }
+
+  /** The next coarser resolution that does not exist yet for a block; null: none is missing. */
+  #missing({ block, marks: set }: CatalogEntry): number | null {
+    const { fiveMinutes, hour } = resolutionsMs
+    if (block.resolutionMs >= hour || set.has(marks.noDownsampling)) return null
+    const lacks = (resolutionMs: number): boolean => !block.sources.every((source) => this.#sources.get(resolutionMs)!.has(source))
+    const lacksHours = lacks(hour) && !this.#isOld(block, hour)
+    if (block.resolutionMs === fiveMinutes) return lacksHours ? hour : null
+    // points of an hour are made from points of five minutes, which retention may have removed
+    return lacks(fiveMinutes) && (lacksHours || !this.#isOld(block, fiveMinutes)) ? fiveMinutes : null
+  }
+
+  #isOld({ maxTime }: HistoryBlock, resolutionMs: number): boolean {
+    const { raw, fiveMinutes, hour } = this.#retention
+    const keptMs = resolutionMs === resolutionsMs.raw ? raw : resolutionMs === resolutionsMs.fiveMinutes ? fiveMinutes : hour
+    return keptMs > 0 && maxTime + keptMs < this.#nowMs
+  }
+}

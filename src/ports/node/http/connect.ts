@@ -1,0 +1,215 @@
+// Establishes connections: TCP or a Unix socket, then proxies and TLS.
+//
+//   dial ─▶ TLS to the proxy ─▶ tunnel (CONNECT | SOCKS5) ─▶ TLS to the target, which selects HTTP/2 or HTTP/1.1
+import * as net from 'node:net'
+import type { SecureContext, TLSSocket } from 'node:tls'
+import { PromhiveError } from '../../../base/errors.ts'
+import { unescaped } from '../../http-request.ts'
+import type { Dial } from './counts.ts'
+import type { Dialed, Endpoint } from './dial.ts'
+import { ProxyConnectError } from './errors.ts'
+import { proxyAuthorization } from './proxy-rules.ts'
+
+/** Limit of a proxy's answer to CONNECT. */
+const proxyAnswerBytesMax = 64 << 10
+/** Number of TLS sessions that are kept for resumption, which saves both sides most of a handshake. */
+const tlsSessionsMax = 100
+
+/** Settings for a TLS connection. `servername` replaces the target's name. `known`: fingerprint of a certificate that needs no authority. */
+export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthorized: boolean; servername?: string; known?: string }>
+
+/** The target of a request, and the connections on the way. */
+export type Way = Readonly<{
+  /** Identifies the way. A connection is reused only for the same key. */
+  key: string
+  endpoint: Endpoint
+  /** Null if only a TCP connection is needed. */
+  layers: Layers | null
+}>
+export type Layers = Readonly<{
+  target: Readonly<{ host: string; port: number }>
+  /** TLS to the target; null for plain HTTP. */
+  tls: TlsConnect | null
+  http2: boolean
+  proxy: Proxy | null
+}>
+export type Proxy = Readonly<{
+  url: URL
+  /** Whether requests go through a tunnel to the target, or to the proxy itself. */
+  tunnel: boolean
+  tls: TlsConnect | null
+  /** Headers for CONNECT. */
+  headers: Readonly<Record<string, readonly string[]>>
+}>
+
+/** `dueMs`: performance.now() at which dialing fails. `handshakeMs`: the time for TLS and tunnels after that; Infinity: no limit. */
+type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
+
+/**
+ * @param onread for plain sockets. Others are read with `data` events, and are paused.
+ * @param done called once, never before this function returns, with a socket that is ready for HTTP.
+ * @returns a function that cancels the connection. `done` is then not called.
+ */
+export function connect(way: Way, dial: Dial, onread: net.OnReadOpts, { dueMs, handshakeMs }: Timeouts, done: Dialed): () => void {
+  const { endpoint, layers } = way
+  if (layers === null) return dial(endpoint, onread, dueMs, done)
+  let cancelled = false
+  let cancel = dial(endpoint, undefined, dueMs, (failed, socket) => {
+    if (failed !== null) return done(layers.proxy === null ? failed : new ProxyConnectError(failed), null)
+    socket!.on('error', () => {}) // prevents an unhandled error between two steps
+    const fail = (thrown: unknown): void => {
+      cancel()
+      if (!cancelled) done(thrown as Error, null)
+      cancelled = true
+    }
+    const timer = handshakeMs < 2 ** 31 ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs) : undefined
+    cancel = () => {
+      clearTimeout(timer)
+      socket!.destroy()
+    }
+    build(socket!, layers).then((ready) => {
+      clearTimeout(timer)
+      return cancelled ? ready.destroy() : done(null, ready)
+    }, fail)
+  })
+  return () => {
+    cancelled = true
+    cancel()
+  }
+}
+
+async function build(first: net.Socket, { target, tls, http2, proxy }: Layers): Promise<net.Socket> {
+  let socket = first
+  if (proxy !== null) {
+    if (proxy.tls !== null) {
+      const host = proxy.url.hostname.replace(/^\[|\]$/g, '')
+      socket = await secure(socket, proxy.tls, { host, port: 0 }, false).catch((thrown: unknown) => {
+        throw new ProxyConnectError(thrown as Error)
+      })
+    }
+    if (proxy.tunnel && proxy.url.protocol.startsWith('socks5')) await socksTunnel(socket, proxy.url, target)
+    else if (proxy.tunnel) await connectTunnel(socket, proxy.url, target, proxy.headers)
+  }
+  return tls === null ? socket : secure(socket, tls, target, http2)
+}
+
+type Target = Layers['target']
+
+const tlsSessions = new WeakMap<SecureContext, Map<string, Buffer>>()
+
+function secure(socket: net.Socket, options: TlsConnect, { host, port }: Target, http2: boolean): Promise<TLSSocket> {
+  const { connect: connectTls } = process.getBuiltinModule('node:tls')
+  const { secureContext, rejectUnauthorized, known } = options
+  const name = (options.servername ?? host).replace(/%.*$/, '') // without the zone of an address, which is only valid on this machine
+  const sessions = tlsSessions.get(secureContext) ?? new Map<string, Buffer>()
+  tlsSessions.set(secureContext, sessions)
+  const key = `${name}:${port}`
+  // A resumed session does not show the certificate
+  const session = known === undefined ? sessions.get(key) : undefined
+  return new Promise((resolve, reject) => {
+    const secured = connectTls({
+      socket,
+      secureContext,
+      rejectUnauthorized: rejectUnauthorized && known === undefined,
+      host: name, // the certificate must be valid for this name
+      ...(net.isIP(name) === 0 && { servername: name }),
+      ALPNProtocols: http2 ? ['h2', 'http/1.1'] : ['http/1.1'],
+      ...(session !== undefined && { session }),
+    })
+    const failed = (error: Error): void => {
+      sessions.delete(key)
+      secured.destroy()
+      reject(error)
+    }
+    secured.on('session', (fresh) => {
+      if (sessions.size >= tlsSessionsMax) sessions.delete(sessions.keys().next().value!)
+      sessions.set(key, fresh)
+    })
+    secured.on('error', () => {})
+    secured.once('error', failed).once('secureConnect', () => {
+      if (known !== undefined && !secured.authorized && secured.getPeerCertificate().fingerprint256 !== known)
+        return failed(new Error(`the certificate is not the one that was expected, and ${String(secured.authorizationError)}`))
+      secured.off('error', failed)
+      resolve(secured)
+    })
+  })
+}
+
+async function connectTunnel(socket: net.Socket, proxy: URL, { host, port }: Target, headers: Proxy['headers']): Promise<void> {
+  const authority = `${host.includes(':') ? `[${host}]` : host}:${port}`
+  let head = `CONNECT ${authority} HTTP/1.1\r\nHost: ${authority}\r\n`
+  for (const [name, values] of Object.entries(headers)) for (const value of values) head += `${name}: ${value.replace(/[\r\n]/g, ' ')}\r\n`
+  const authorization = proxyAuthorization(proxy)
+  if (authorization !== null && !Object.keys(headers).some((name) => name.toLowerCase() === 'proxy-authorization'))
+    head += `Proxy-Authorization: ${authorization}\r\n`
+  socket.write(head + '\r\n', 'latin1')
+  const answer = await readUntil(socket, (bytes) => {
+    const end = bytes.indexOf('\r\n\r\n')
+    return end < 0 ? -1 : end + 4
+  })
+  const [, status, reason] = /^HTTP\/1\.[01] (\d{3}) ?(.*)/.exec(answer.toString('latin1')) ?? []
+  if (status === undefined) throw new Error('malformed HTTP response from the proxy')
+  if (!status.startsWith('2')) throw new PromhiveError('UNAVAILABLE', reason || `proxy answered ${status}`, { status: Number(status) })
+}
+
+/** RFC 1928 with RFC 1929 names and passwords. The proxy resolves the target's name, as in Go. */
+async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Target): Promise<void> {
+  const user = Buffer.from(unescaped(proxy.username), 'latin1')
+  const password = Buffer.from(unescaped(proxy.password), 'latin1')
+  const withPassword = user.length > 0
+  if (user.length > 255 || password.length > 255) throw new Error('socks: name or password too long')
+  socket.write(Buffer.from(withPassword ? [5, 2, 0, 2] : [5, 1, 0]))
+  const [version, method] = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
+  if (version !== 5) throw new Error(`socks: unexpected protocol version ${version}`)
+  if (method === 2 && withPassword) {
+    socket.write(Buffer.concat([Buffer.from([1, user.length]), user, Buffer.from([password.length]), password]))
+    const answer = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
+    if (answer[1] !== 0) throw new Error('socks: username/password authentication failed')
+  } else if (method !== 0) throw new Error('socks: no acceptable authentication methods')
+  const name = Buffer.from(host)
+  if (name.length > 255) throw new Error('socks: host name too long')
+  socket.write(Buffer.concat([Buffer.from([5, 1, 0, 3, name.length]), name, Buffer.from([port >> 8, port & 255])]))
+  const answer = await readUntil(socket, (bytes) => {
+    if (bytes.length < 5) return -1
+    const addressBytes = bytes[3] === 1 ? 4 : bytes[3] === 4 ? 16 : 1 + bytes[4]!
+    return bytes.length < 6 + addressBytes ? -1 : 6 + addressBytes
+  })
+  if (answer[1] !== 0) throw new Error(`socks connect: ${socksFailures[answer[1]!] ?? `unknown code ${answer[1]}`}`)
+}
+
+const socksFailures: Readonly<Record<number, string>> = {
+  1: 'general SOCKS server failure',
+  2: 'connection not allowed by ruleset',
+  3: 'network unreachable',
+  4: 'host unreachable',
+  5: 'connection refused',
+  6: 'TTL expired',
+  7: 'command not supported',
+  8: 'address type not supported',
+}
+
+/** Reads until `complete` returns a length ≥ 0. Bytes after this length are put back. */
+function readUntil(socket: net.Socket, complete: (bytes: Buffer) => number): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    let bytes = Buffer.alloc(0)
+    const settle = (action: () => void): void => {
+      socket.off('data', onData).off('end', onEnd).off('error', onError).off('close', onEnd)
+      socket.pause()
+      action()
+    }
+    const onData = (chunk: Buffer): void => {
+      bytes = Buffer.concat([bytes, chunk])
+      const length = complete(bytes)
+      if (length >= 0)
+        return settle(() => {
+          if (length < bytes.length) socket.unshift(bytes.subarray(length))
+          resolve(bytes.subarray(0, length))
+        })
+      if (bytes.length > proxyAnswerBytesMax) settle(() => reject(new Error('answer of the proxy too long')))
+    }
+    const onEnd = (): void => settle(() => reject(new Error('unexpected EOF')))
+    const onError = (error: Error): void => settle(() => reject(error))
+    socket.on('data', onData).on('end', onEnd).on('error', onError).on('close', onEnd)
+    socket.resume()
+  })
+}

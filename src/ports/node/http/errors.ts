@@ -1,0 +1,90 @@
+// Errors of requests with the texts of Go's net/http, which Prometheus' users know: `Get "http://a:9100/metrics": dial tcp 127.0.0.1:9100: connect: connection refused`.
+import { PromhiveError } from '../../../base/errors.ts'
+
+export function deadlineError(): PromhiveError {
+  return new PromhiveError('QUERY_TIMEOUT', 'context deadline exceeded')
+}
+
+export function canceledError(): PromhiveError {
+  return new PromhiveError('QUERY_CANCELED', 'context canceled')
+}
+
+export function tooLarge(bytesMax: number): PromhiveError {
+  return new PromhiveError('TOO_LARGE', 'body size limit exceeded', { bytesMax })
+}
+
+/** The proxy itself cannot be reached. Go's message is `proxyconnect tcp: …`. */
+export class ProxyConnectError extends Error {
+  override readonly name = 'ProxyConnectError'
+  constructor(cause: Error) {
+    super(cause.message, { cause })
+  }
+}
+
+type SystemError = Error & {
+  code?: string
+  address?: string
+  port?: number
+  hostname?: string
+  syscall?: string
+  reason?: string
+}
+
+const connectReasons: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'connection refused',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'network is unreachable',
+  ETIMEDOUT: 'connection timed out',
+  ECONNRESET: 'connection reset by peer',
+  EADDRNOTAVAIL: 'cannot assign requested address',
+  EACCES: 'permission denied',
+  EPERM: 'operation not permitted',
+  ENOENT: 'no such file or directory',
+  EMFILE: 'too many open files',
+}
+
+const lookupReasons: Readonly<Record<string, string>> = {
+  ENOTFOUND: 'no such host',
+  EAI_AGAIN: 'Temporary failure in name resolution',
+  ETIMEOUT: 'i/o timeout',
+  EBADNAME: 'no such host',
+  ESERVFAIL: 'server misbehaving',
+  EREFUSED: 'server misbehaving',
+}
+
+const certificateReasons: Readonly<Record<string, string>> = {
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'certificate signed by unknown authority',
+  UNABLE_TO_GET_ISSUER_CERT: 'certificate signed by unknown authority',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'certificate signed by unknown authority',
+  SELF_SIGNED_CERT_IN_CHAIN: 'certificate signed by unknown authority',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'certificate signed by unknown authority',
+  CERT_HAS_EXPIRED: 'certificate has expired or is not yet valid',
+  CERT_NOT_YET_VALID: 'certificate has expired or is not yet valid',
+  CERT_REVOKED: 'certificate has been revoked',
+}
+
+/** The part of the message after the URL. */
+export function failureReason(thrown: unknown): string {
+  if (!(thrown instanceof Error)) return String(thrown)
+  if (thrown instanceof PromhiveError) return thrown.message
+  if (thrown instanceof ProxyConnectError) return `proxyconnect tcp: ${failureReason(thrown.cause)}`
+  const error = thrown as SystemError
+  const code = error.code ?? ''
+  if (error.syscall === 'connect') {
+    const why = connectReasons[code] ?? code
+    if (error.port === undefined) return `dial unix ${error.address ?? ''}: connect: ${why}`
+    const address = error.address?.includes(':') ? `[${error.address}]` : error.address
+    return `dial tcp ${address}:${error.port}: connect: ${why}`
+  }
+  if (error.syscall === 'getaddrinfo') return `dial tcp: lookup ${error.hostname}: ${lookupReasons[code] ?? code}`
+  const certificate = certificateReasons[code]
+  if (certificate !== undefined) return `tls: failed to verify certificate: x509: ${certificate}`
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `tls: failed to verify certificate: x509: ${error.reason ?? error.message}`
+  if (/wrong version number|http request/i.test(error.message) && code.startsWith('E'))
+    return 'http: server gave HTTP response to HTTPS client'
+  if (code === 'ERR_HTTP2_STREAM_ERROR') return error.message.replace(/^.*NGHTTP2_(\w+)$/, 'stream error: $1; received from peer')
+  if (code.startsWith('ERR_SSL_')) return `remote error: tls: ${error.reason ?? error.message}`
+  if (code === 'ECONNRESET') return 'read: connection reset by peer'
+  if (code === 'EPIPE') return 'write: broken pipe'
+  return error.message
+}

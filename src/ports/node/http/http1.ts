@@ -1,0 +1,183 @@
+// A connection with HTTP/1.1, which handles one request at a time. Most requests of a monitoring server use it.
+//
+// All plain sockets of the process read into the same buffer, and the data is processed before the next read. So a scrape allocates neither buffers nor
+// streams, and its body is written directly into the memory that the caller provides.
+import type * as net from 'node:net'
+import type { TLSSocket } from 'node:tls'
+import type { ConnectionLimits } from '../../../model/http-options.ts'
+import { BodyBuffer } from '../../body-buffer.ts'
+import { AnswerReader } from './response-parser.ts'
+import { connect, type Way } from './connect.ts'
+import type { Dial } from './counts.ts'
+import { ExchangeError, isGone, packedMemory, type Exchange, type RawAnswer } from './exchange.ts'
+
+/** How long idle connections are kept, as in Prometheus: longer than any usual scrape interval. */
+const idleMsMax = 300_000
+/** Longer than usual scrape timeouts, so that the request's own deadline comes first. */
+const connectTimeoutMs = 30_000
+/** A server that announces how long it keeps a connection may close it this much earlier. */
+const keepAliveMarginMs = 1_000
+/** Size of the buffer for reads. A smaller buffer would need more system calls. */
+const readBytes = 256 << 10
+let sharedBuffer: Buffer | null = null
+
+/** The pool of the connection; see pool.ts. */
+export interface ConnectionOwner {
+  readonly dial: Dial
+  readonly limits: ConnectionLimits
+  /** Called when a connection has finished a request. */
+  release(connection: Connection, usable: boolean): void
+  /** Called when an idle connection was closed. */
+  forget(connection: Connection): void
+  /** Sends a request again on a new connection. */
+  again(exchange: Exchange): void
+  /** Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is already such a connection. */
+  share(first: Connection, socket: TLSSocket, exchange: Exchange): void
+}
+
+export class Connection {
+  readonly way: Way
+  /** performance.now() after which the connection is not used again. */
+  idleUntilMs = 0
+  readonly #pool: ConnectionOwner
+  #socket: net.Socket | null = null
+  /** Cancels the connecting. */
+  #cancel: (() => void) | null
+  #exchange: Exchange | null = null
+  #reader: AnswerReader | null = null
+  /** Whether the connection has delivered an answer before. */
+  #used = false
+
+  constructor(pool: ConnectionOwner, exchange: Exchange) {
+    this.#pool = pool
+    this.way = exchange.way
+    sharedBuffer ??= Buffer.allocUnsafeSlow(readBytes)
+    const onread: net.OnReadOpts = { buffer: sharedBuffer, callback: (length) => this.#read(sharedBuffer!, length) }
+    const dueMs = Math.min(exchange.deadline.dueMs, performance.now() + Math.min(connectTimeoutMs, pool.limits.connectTimeoutMs))
+    this.#cancel = connect(this.way, pool.dial, onread, { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs }, (failed, socket) => {
+      this.#cancel = null
+      if (failed === null) this.#connected(socket!)
+      else this.fail(failed)
+    })
+  }
+
+  start(exchange: Exchange): void {
+    this.#exchange = exchange
+    exchange.carrier = this
+    this.#reader = new AnswerReader(exchange.bytesMax, exchange.into ?? new BodyBuffer(), packedMemory.buffer())
+    if (this.#socket === null) return // the request is sent when the connection is established
+    this.#socket.ref()
+    this.#send(this.#socket, exchange)
+  }
+
+  /** An idle connection does not keep the process alive. */
+  rest(): void {
+    this.#socket!.unref()
+  }
+
+  destroy(): void {
+    this.#cancel?.()
+    this.#cancel = null
+    this.#socket?.destroy()
+  }
+
+  fail(why: Error): void {
+    const exchange = this.#exchange
+    this.#exchange = null
+    this.destroy()
+    if (exchange === null) return this.#pool.forget(this)
+    exchange.carrier = null
+    const { deadline } = exchange
+    const reader = this.#reader!
+    if (this.#used && !reader.touched && deadline.over === null && exchange.repeatable && isGone(why)) {
+      this.#pool.release(this, false)
+      return this.#pool.again(exchange)
+    }
+    deadline.onOver = null
+    reader.body.clear()
+    if (reader.hasHead) reader.packed.free()
+    this.#pool.release(this, false)
+    exchange.reject(deadline.over === why && !reader.hasHead ? why : new ExchangeError(why, reader.hasHead ? reader.status : 0))
+  }
+
+  #connected(socket: net.Socket): void {
+    const exchange = this.#exchange!
+    const { layers } = this.way
+    if ((socket as TLSSocket).alpnProtocol === 'h2' || (layers?.http2 === true && layers.tls === null)) {
+      this.#exchange = null
+      return this.#pool.share(this, socket as TLSSocket, exchange)
+    }
+    this.#socket = socket
+    socket.on('error', (error) => this.fail(error))
+    socket.on('end', () => this.#ended())
+    socket.on('close', () => this.#ended())
+    if (this.way.layers !== null) socket.on('data', (bytes: Buffer) => this.#read(bytes, bytes.length)).resume()
+    this.#send(socket, exchange)
+  }
+
+  #send(socket: net.Socket, { request }: Exchange): void {
+    if (request.body === undefined) return void socket.write(request.head)
+    socket.cork()
+    socket.write(request.head)
+    socket.write(request.body)
+    socket.uncork()
+  }
+
+  #ended(): void {
+    if (this.#exchange === null) return this.fail(eof)
+    try {
+      this.#reader!.end()
+    } catch (thrown) {
+      return this.fail(thrown as Error)
+    }
+    this.#answered(this.#exchange, this.#reader!, false)
+  }
+
+  #read(bytes: Buffer, length: number): boolean {
+    const exchange = this.#exchange
+    if (exchange === null) {
+      // Data without a request: the next answer could not be distinguished from it, so the connection is closed
+      this.fail(eof)
+      return false
+    }
+    const reader = this.#reader!
+    let taken: number
+    try {
+      taken = reader.feed(bytes, length)
+    } catch (thrown) {
+      this.fail(thrown as Error)
+      return false
+    }
+    if (reader.done) this.#answered(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
+    return true
+  }
+
+  #answered(exchange: Exchange, { status, headers, body, packed }: AnswerReader, usable: boolean): void {
+    this.#exchange = null
+    this.#reader = null
+    this.#used = true
+    exchange.carrier = null
+    exchange.deadline.onOver = null
+    if (usable) this.idleUntilMs = performance.now() + Math.min(idleMs(headers['keep-alive']), this.#pool.limits.idleMs)
+    this.#pool.release(this, usable)
+    const answer: RawAnswer = { status, headers, body: body.view() }
+    if (body === packed) answer.packed = packed
+    exchange.resolve(answer)
+  }
+}
+
+const eof = new Error('EOF')
+
+/** Cache for the last Keep-Alive header, because servers always send the same. */
+let lastKeepAlive = ''
+let lastIdleMs = idleMsMax
+
+/** Reads the time from `Keep-Alive: timeout=5`. */
+function idleMs(header: string | undefined): number {
+  if (header === undefined) return idleMsMax
+  if (header === lastKeepAlive) return lastIdleMs
+  const seconds = /(?:^|[,; ])timeout=(\d{1,9})/i.exec(header)
+  lastKeepAlive = header
+  lastIdleMs = seconds === null ? idleMsMax : Math.min(idleMsMax, Math.max(0, Number(seconds[1]) * 1000 - keepAliveMarginMs))
+  return lastIdleMs
+}

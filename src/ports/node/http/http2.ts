@@ -1,0 +1,269 @@
+// A connection with HTTP/2, which handles many requests at once.
+//
+//   usable ──a minute without data | a request timed out, and no data came meanwhile──▶ pinged ──answer──▶ usable
+//                                                                           └──15 s──▶ closed, with all its requests
+//
+// If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data arrives. Without pings, all requests
+// would wait until the kernel gives up.
+import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
+import type { TLSSocket } from 'node:tls'
+import { BodyBuffer } from '../../body-buffer.ts'
+import { contentLength, headerText } from './response-parser.ts'
+import type { Way } from './connect.ts'
+import { tooLarge } from './errors.ts'
+import { ExchangeError, isGone, packedMemory, type Exchange } from './exchange.ts'
+import { isPacked } from './zstd.ts'
+
+/** As in Prometheus: ReadIdleTimeout and PingTimeout of Go's HTTP/2 client. */
+const silenceMsMax = 60_000
+const pingMsMax = 15_000
+const idleMsMax = 300_000
+/** Number of bytes that the other side may send before they are processed. Larger than most bodies. */
+const windowBytes = 4 << 20
+/** Headers of HTTP/1.1 that concern the connection. */
+const ofConnection: ReadonlySet<string> = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'te',
+  'transfer-encoding',
+  'upgrade',
+  'http2-settings',
+])
+
+/** The pool of the connection; see pool.ts. */
+export interface SharedOwner {
+  /** Called when a shared connection begins its first request, finishes its last one, or is closed. */
+  note(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void
+  /** Sends a request again on any connection. */
+  again(exchange: Exchange): void
+}
+
+export class SharedConnection {
+  readonly way: Way
+  readonly #pool: SharedOwner
+  readonly #socket: TLSSocket
+  readonly #session: ClientHttp2Session
+  readonly #watch: NodeJS.Timeout
+  readonly #streams = new Set<Streaming>()
+  /** Number of bytes that the socket had read at the last check, and time of the last change. */
+  #bytesRead = 0
+  #heardMs = performance.now()
+  #idleSinceMs = performance.now()
+  #pinged: NodeJS.Timeout | null = null
+  /** Whether the other side accepts no more requests on this connection. */
+  #leaving = false
+  #ended = false
+
+  constructor(pool: SharedOwner, way: Way, socket: TLSSocket) {
+    this.#pool = pool
+    this.way = way
+    this.#socket = socket
+    const http2 = process.getBuiltinModule('node:http2')
+    const options = {
+      createConnection: () => socket,
+      maxHeaderListPairs: 10_000,
+      strictSingleValueFields: false, // configured headers are sent unchanged
+      settings: { enablePush: false, initialWindowSize: windowBytes, maxHeaderListSize: 10 << 20 },
+    }
+    const session = http2.connect('https://connected', options)
+    this.#session = session
+    session.on('connect', () => session.setLocalWindowSize(windowBytes))
+    session.on('goaway', () => (this.#leaving = true))
+    session.on('error', (error: Error) => this.#end(error))
+    session.on('close', () => this.#end(new Error('EOF')))
+    this.#watch = setInterval(() => this.#look(), 5_000).unref()
+  }
+
+  get usable(): boolean {
+    const { closed, destroyed, remoteSettings } = this.#session
+    return (
+      !this.#leaving && this.#pinged === null && !closed && !destroyed && this.#streams.size < (remoteSettings.maxConcurrentStreams ?? 100)
+    )
+  }
+
+  start(exchange: Exchange): void {
+    this.#listen()
+    let stream: ClientHttp2Stream
+    try {
+      stream = this.#session.request(headersOf(exchange), { endStream: exchange.request.body === undefined })
+    } catch (thrown) {
+      exchange.deadline.onOver = null
+      if (this.#streams.size === 0) this.#pool.note(this, 'idle')
+      return exchange.reject(thrown as Error)
+    }
+    if (this.#streams.size === 0) {
+      this.#session.ref()
+      this.#pool.note(this, 'busy')
+    }
+    const startedMs = performance.now()
+    const streaming = new Streaming(exchange, stream, (outcome) => {
+      this.#streams.delete(streaming)
+      this.#idleSinceMs = performance.now()
+      this.#listen()
+      if (outcome === 'late' && this.#heardMs <= startedMs) this.#ping()
+      if (this.#streams.size === 0 && !this.#session.destroyed) {
+        this.#session.unref()
+        this.#pool.note(this, 'idle')
+      }
+      if (outcome === 'refused') this.#pool.again(exchange)
+    })
+    this.#streams.add(streaming)
+    if (exchange.request.body !== undefined) stream.end(exchange.request.body)
+  }
+
+  /** Finishes running requests, and accepts no more. */
+  close(): void {
+    this.#leaving = true
+    this.#session.close()
+  }
+
+  /** Checks whether data has arrived since the last time. */
+  #listen(): void {
+    const { bytesRead } = this.#socket
+    if (bytesRead === this.#bytesRead) return
+    this.#bytesRead = bytesRead
+    this.#heardMs = performance.now()
+  }
+
+  #look(): void {
+    this.#listen()
+    const now = performance.now()
+    if (this.#streams.size === 0 && now - this.#idleSinceMs >= idleMsMax) this.close()
+    else if (now - this.#heardMs >= silenceMsMax) this.#ping()
+  }
+
+  #ping(): void {
+    if (this.#pinged !== null || this.#session.destroyed) return
+    this.#pinged = setTimeout(() => this.#end(new Error('http2: client connection lost')), pingMsMax).unref()
+    this.#session.ping((error) => {
+      if (error !== null || this.#pinged === null) return
+      clearTimeout(this.#pinged)
+      this.#pinged = null
+    })
+  }
+
+  #end(why: Error): void {
+    if (this.#ended) return
+    this.#ended = true
+    clearInterval(this.#watch)
+    if (this.#pinged !== null) clearTimeout(this.#pinged)
+    this.#leaving = true
+    for (const streaming of this.#streams) streaming.fail(why)
+    this.#session.destroy()
+    this.#socket.destroy()
+    this.#pool.note(this, 'ended')
+  }
+}
+
+type Outcome = 'done' | 'failed' | 'late' | 'refused'
+
+/** A request on this connection. */
+class Streaming {
+  readonly #exchange: Exchange
+  readonly #stream: ClientHttp2Stream
+  readonly #over: (outcome: Outcome) => void
+  #status = 0
+  #headers: Record<string, string> = {}
+  #body: BodyBuffer
+  #packed: BodyBuffer | undefined
+  #settled = false
+
+  constructor(exchange: Exchange, stream: ClientHttp2Stream, over: (outcome: Outcome) => void) {
+    this.#exchange = exchange
+    this.#stream = stream
+    this.#over = over
+    this.#body = exchange.into ?? new BodyBuffer()
+    exchange.carrier = this
+    stream.on('response', (headers, _, raw?: unknown) => this.#answer(headers, raw))
+    stream.on('data', (bytes: Buffer) => this.#take(bytes))
+    stream.on('trailers', (headers) => this.#trail(headers))
+    stream.on('end', () => this.#finish())
+    stream.on('error', (error) => this.fail(error))
+    stream.on('close', () => this.fail(new Error('EOF')))
+  }
+
+  fail(why: Error): void {
+    if (this.#settled) return
+    const { deadline, reject, repeatable } = this.#exchange
+    const started = this.#status !== 0
+    // Code 7: the server has not processed the request
+    const refused = this.#stream.rstCode === 7 || (repeatable && isGone(why))
+    const again = refused && !started && deadline.over === null && !this.#exchange.repeated
+    this.#settle()
+    this.#packed?.free()
+    this.#body.clear()
+    this.#stream.close(8) // code 8: cancelled
+    if (again) {
+      this.#exchange.repeated = true
+      return this.#over('refused')
+    }
+    deadline.onOver = null
+    this.#over(deadline.over === why ? 'late' : 'failed')
+    reject(deadline.over === why && !started ? why : new ExchangeError(why, this.#status))
+  }
+
+  #answer(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
+    this.#status = Number(headers[':status'])
+    // Uses the raw headers, to find the first value of a repeated one
+    const list = Array.isArray(raw) ? (raw as string[]) : Object.entries(headers).flatMap(([name, value]) => [name, String(value)])
+    for (let i = 0; i < list.length; i += 2) {
+      const name = list[i]!
+      if (!name.startsWith(':') && this.#headers[name] === undefined) this.#headers[name] = headerText(String(list[i + 1]))
+    }
+    const { bytesMax } = this.#exchange
+    const announced = this.#headers['content-length']
+    const length = announced === undefined ? -1 : contentLength([announced])
+    if (length > bytesMax) return this.fail(tooLarge(bytesMax))
+    if (isPacked(this.#headers['content-encoding'])) this.#packed = this.#body = packedMemory.buffer()
+    if (length > 0) this.#body.reserve(Math.min(length, 4 << 20))
+  }
+
+  /** Headers after the body are added to those before it. */
+  #trail(headers: Readonly<Record<string, unknown>>): void {
+    for (const name in headers) if (!name.startsWith(':')) this.#headers[name] ??= headerText(String(headers[name]))
+  }
+
+  #take(bytes: Buffer): void {
+    if (this.#settled) return
+    const { bytesMax } = this.#exchange
+    if (this.#body.length + bytes.length > bytesMax) this.fail(tooLarge(bytesMax))
+    else this.#body.append(bytes, 0, bytes.length)
+  }
+
+  #finish(): void {
+    if (this.#settled || this.#status === 0) return
+    if (this.#stream.rstCode !== 0) return // an error event follows
+    const { deadline, resolve } = this.#exchange
+    this.#settle()
+    deadline.onOver = null
+    this.#over('done')
+    const answer = { status: this.#status, headers: this.#headers, body: this.#body.view() }
+    resolve(this.#packed === undefined ? answer : { ...answer, packed: this.#packed })
+  }
+
+  #settle(): void {
+    this.#settled = true
+    this.#exchange.carrier = null
+  }
+}
+
+function headersOf(exchange: Exchange): OutgoingHttpHeaders {
+  const { request } = exchange
+  const headers: Record<string, string | string[]> = {
+    ':method': request.method,
+    ':path': request.target,
+    ':scheme': exchange.way.layers?.tls === null ? 'http' : 'https',
+    ':authority': request.host,
+  }
+  for (let i = 0; i < request.headers.length; i += 2) {
+    const name = request.headers[i]!.toLowerCase()
+    const value = request.headers[i + 1]!
+    // gRPC requires this header, which announces support for trailers
+    if (ofConnection.has(name) && !(name === 'te' && value === 'trailers')) continue
+    const before = headers[name]
+    headers[name] = before === undefined ? value : [before, value].flat()
+  }
+  if (request.body !== undefined) headers['content-length'] = String(request.body.length)
+  return headers
+}

@@ -1,0 +1,193 @@
+// The connections of one client.
+//
+//   exchange ─▶ a shared connection (HTTP/2) | an idle one (HTTP/1.1) | a new one, which turns out to be either ─▶ answer
+//                                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
+import type { TLSSocket } from 'node:tls'
+import { PromhiveError } from '../../../base/errors.ts'
+import type { ConnectionLimits } from '../../../model/http-options.ts'
+import type { BodyBuffer } from '../../body-buffer.ts'
+import type { Way } from './connect.ts'
+import type { Dial } from './counts.ts'
+import type { Deadline, Exchange, RawAnswer, WireRequest } from './exchange.ts'
+import { Connection, type ConnectionOwner } from './http1.ts'
+import { SharedConnection, type SharedOwner } from './http2.ts'
+
+const sweepEveryMs = 15_000
+/** Limits of idle connections: for a client, and for one target. */
+const idleMax = 20_000
+const idlePerWayMax = 1_000
+const noLimits: ConnectionLimits = { idleMs: Infinity, idlePerHostMax: Infinity, connectTimeoutMs: Infinity, handshakeTimeoutMs: Infinity }
+
+export class ConnectionPool implements ConnectionOwner, SharedOwner {
+  readonly dial: Dial
+  readonly limits: ConnectionLimits
+  /** Idle connections by the key of their way. The one that was used last is at the end. */
+  readonly #idle = new Map<string, Connection[]>()
+  #idleCount = 0
+  readonly #shared = new Map<string, SharedConnection[]>()
+  readonly #busy = new Set<Connection | SharedConnection>()
+  #sweeper: NodeJS.Timeout | null = null
+  #closed: (() => void) | null = null
+
+  constructor(dial: Dial, limits = noLimits) {
+    this.dial = dial
+    this.limits = limits
+  }
+
+  /**
+   * Sends a request and returns its answer.
+   * @param into memory for the body; undefined: the answer has memory of its own. A compressed body is returned compressed, in memory that the caller frees
+   *   with `answer.packed`.
+   * @param repeatable the server may get the request twice.
+   * @throws PromhiveError TOO_LARGE or that of the deadline, an error of the socket, or ExchangeError with one of them.
+   */
+  exchange(
+    way: Way,
+    request: WireRequest,
+    bytesMax: number,
+    into: BodyBuffer | undefined,
+    deadline: Deadline,
+    repeatable: boolean,
+  ): Promise<RawAnswer> {
+    return new Promise((resolve, reject) => {
+      if (this.#closed !== null) return reject(new PromhiveError('UNAVAILABLE', 'http: client closed'))
+      if (deadline.over !== null) return reject(deadline.over)
+      into?.clear()
+      const exchange: Exchange = { way, request, bytesMax, into, deadline, repeatable, resolve, reject, carrier: null, repeated: false }
+      deadline.onOver = (why) => exchange.carrier?.fail(why)
+      this.#start(exchange, this.#takeIdle(way))
+    })
+  }
+
+  /** Closes idle connections at once, and the others after their answers. */
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#closed = resolve
+      this.retire(() => true)
+      if (this.#busy.size === 0) resolve()
+    })
+  }
+
+  /** Stops using connections of these ways. Running requests are finished on them. */
+  retire(which: (way: Way) => boolean): void {
+    for (const [key, connections] of this.#idle) {
+      if (!which(connections[0]!.way)) continue
+      this.#idle.delete(key)
+      this.#idleCount -= connections.length
+      for (const connection of connections) connection.destroy()
+    }
+    if (this.#idleCount === 0) this.#stopSweeping()
+    for (const [key, connections] of this.#shared) {
+      if (!which(connections[0]!.way)) continue
+      this.#shared.delete(key)
+      for (const connection of connections) connection.close()
+    }
+  }
+
+  release(connection: Connection, usable: boolean): void {
+    this.#busy.delete(connection)
+    if (this.#closed !== null || !usable || this.#idleCount >= idleMax) connection.destroy()
+    else this.#keep(connection)
+    this.#finish()
+  }
+
+  forget(connection: Connection): void {
+    const { key } = connection.way
+    const connections = this.#idle.get(key)
+    const at = connections?.indexOf(connection) ?? -1
+    if (at < 0) return
+    connections!.splice(at, 1)
+    if (connections!.length === 0) this.#idle.delete(key)
+    this.#idleCount--
+    if (this.#idleCount === 0) this.#stopSweeping()
+  }
+
+  again(exchange: Exchange): void {
+    this.#start(exchange, null)
+  }
+
+  share(first: Connection, socket: TLSSocket, exchange: Exchange): void {
+    this.#busy.delete(first)
+    const { way } = exchange
+    let shared = this.#sharedFor(way)
+    if (shared !== null) socket.destroy()
+    else {
+      shared = new SharedConnection(this, way, socket)
+      const others = this.#shared.get(way.key)
+      if (others === undefined) this.#shared.set(way.key, [shared])
+      else others.push(shared)
+    }
+    shared.start(exchange)
+  }
+
+  note(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void {
+    if (state === 'busy') return void this.#busy.add(connection)
+    this.#busy.delete(connection)
+    if (state === 'ended') {
+      const { key } = connection.way
+      const others = this.#shared.get(key)?.filter((each) => each !== connection) ?? []
+      if (others.length === 0) this.#shared.delete(key)
+      else this.#shared.set(key, others)
+    } else if (this.#closed !== null) connection.close()
+    this.#finish()
+  }
+
+  #finish(): void {
+    if (this.#closed !== null && this.#busy.size === 0) this.#closed()
+  }
+
+  #start(exchange: Exchange, idle: Connection | null): void {
+    const shared = exchange.way.layers?.http2 === true ? this.#sharedFor(exchange.way) : null
+    if (shared !== null) return shared.start(exchange)
+    const connection = idle ?? new Connection(this, exchange)
+    this.#busy.add(connection)
+    connection.start(exchange)
+  }
+
+  #sharedFor({ key }: Way): SharedConnection | null {
+    return this.#shared.get(key)?.find((connection) => connection.usable) ?? null
+  }
+
+  #keep(connection: Connection): void {
+    const { key } = connection.way
+    const connections = this.#idle.get(key)
+    if ((connections?.length ?? 0) >= Math.min(idlePerWayMax, this.limits.idlePerHostMax)) return connection.destroy()
+    if (connections === undefined) this.#idle.set(key, [connection])
+    else connections.push(connection)
+    this.#idleCount++
+    connection.rest()
+    this.#sweeper ??= setInterval(() => this.#sweep(), sweepEveryMs).unref()
+  }
+
+  #takeIdle({ key }: Way): Connection | null {
+    const connections = this.#idle.get(key)
+    if (connections === undefined) return null
+    const now = performance.now()
+    let found: Connection | null = null
+    while (found === null) {
+      const connection = connections.pop()
+      if (connection === undefined) break
+      this.#idleCount--
+      if (connection.idleUntilMs > now) found = connection
+      else connection.destroy()
+    }
+    if (connections.length === 0) this.#idle.delete(key)
+    if (this.#idleCount === 0) this.#stopSweeping()
+    return found
+  }
+
+  #sweep(): void {
+    const now = performance.now()
+    for (const connections of this.#idle.values()) {
+      for (const connection of connections.filter(({ idleUntilMs }) => idleUntilMs <= now)) {
+        this.forget(connection)
+        connection.destroy()
+      }
+    }
+  }
+
+  #stopSweeping(): void {
+    if (this.#sweeper !== null) clearInterval(this.#sweeper)
+    this.#sweeper = null
+  }
+}

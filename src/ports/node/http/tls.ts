@@ -1,0 +1,111 @@
+// Converts the TLS options of a client to a secure context, and creates it again when one of its files changes.
+import { createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
+import { messageOf, PromhiveError } from '../../../base/errors.ts'
+import type { TlsOptions, TlsVersion } from '../../../model/http-options.ts'
+import { ciphersAsInGo } from '../../../model/tls-as-in-go.ts'
+import type { TlsConnect } from './connect.ts'
+import type { CredentialFiles } from './files.ts'
+import { certificatesIn, systemRoots } from './roots.ts'
+
+/** Settings for a connection. `version` increases when files change, so that connections with the old ones can be closed. */
+export type TlsSettings = Readonly<{ version: number; options: TlsConnect }>
+
+const versions: Readonly<Record<TlsVersion, SecureVersion>> = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13: 'TLSv1.3' }
+
+/** The trusted authorities for clients that do not specify any: those of the system, or else those of Node. They take a megabyte, so they are loaded when they are first needed. */
+export class Roots {
+  readonly #environment: Readonly<Record<string, string | undefined>>
+  #options: SecureContextOptions | null = null
+  #context: SecureContext | null = null
+  constructor(environment: Readonly<Record<string, string | undefined>>) {
+    this.#environment = environment
+  }
+  options(): SecureContextOptions {
+    if (this.#options !== null) return this.#options
+    const found = systemRoots(this.#environment)
+    const extra = this.#environment['NODE_EXTRA_CA_CERTS'] ? (certificatesIn(this.#environment['NODE_EXTRA_CA_CERTS']) ?? []) : []
+    const ciphers = ciphersAsInGo(DEFAULT_CIPHERS, '')
+    return (this.#options = found.length === 0 ? { ciphers } : { ciphers, ca: [...found, ...extra], allowPartialTrustChain: true })
+  }
+  /** The context for all clients without TLS options. */
+  context(): SecureContext {
+    return (this.#context ??= createSecureContext(this.options()))
+  }
+}
+
+const known = new WeakMap<object, Roots>()
+/** Returns the same object for the same environment. */
+export function rootsOf(environment: Readonly<Record<string, string | undefined>>): Roots {
+  const roots = known.get(environment) ?? new Roots(environment)
+  known.set(environment, roots)
+  return roots
+}
+
+export class TlsSource {
+  readonly #options: TlsOptions | undefined
+  readonly #files: CredentialFiles
+  readonly #roots: Roots
+  readonly #paths: readonly string[]
+  #stamp = ''
+  #settings: TlsSettings | null = null
+
+  constructor(options: TlsOptions | undefined, files: CredentialFiles, roots: Roots = rootsOf(process.env)) {
+    this.#options = options
+    this.#roots = roots
+    this.#files = files
+    this.#paths = options === undefined ? [] : [options.caFile, options.certFile, options.keyFile].filter((path) => path !== '')
+  }
+
+  get usesFiles(): boolean {
+    return this.#paths.length > 0
+  }
+
+  /** The present settings. Fast if no files are used. Throws PromhiveError CONFIG_INVALID if a certificate or key is invalid or unreadable. */
+  current(): TlsSettings {
+    if (this.#settings !== null && this.#paths.length === 0) return this.#settings
+    const stamp = this.#paths.map((path) => this.#files.stamp(path)).join(',')
+    if (this.#settings !== null && stamp === this.#stamp) return this.#settings
+    const settings = { version: (this.#settings?.version ?? 0) + 1, options: this.#build() }
+    this.#stamp = stamp
+    this.#settings = settings
+    return settings
+  }
+
+  #build(): TlsConnect {
+    const o = this.#options
+    if (o === undefined) return { secureContext: this.#roots.context(), rejectUnauthorized: true }
+    const ca = this.#files.secret(o.ca, o.caFile, 'CA cert')
+    const cert = this.#files.secret(o.cert, o.certFile, 'specified client cert')
+    const key = this.#files.secret(o.key, o.keyFile, 'specified client key')
+    const where = (path: string): string => (path === '' ? 'inline' : `file ${path}`)
+    const context: SecureContextOptions = { ciphers: ciphersAsInGo(DEFAULT_CIPHERS, o.minVersion) }
+    if (o.minVersion !== '') context.minVersion = versions[o.minVersion]
+    if (o.maxVersion !== '') context.maxVersion = versions[o.maxVersion]
+    if (ca !== '') {
+      if (!ca.includes('-----BEGIN ')) throw invalid(`unable to use specified CA cert ${where(o.caFile)}`)
+      context.ca = ca
+      // As in Go, any certificate in the file is trusted, including that of an intermediate authority or of the server itself
+      context.allowPartialTrustChain = true
+      make(context, `unable to use specified CA cert ${where(o.caFile)}`)
+    }
+    // Authorities are not needed if certificates are not verified
+    else if (!o.insecureSkipVerify) Object.assign(context, this.#roots.options(), { ciphers: context.ciphers })
+    if (cert !== '') Object.assign(context, { cert, key })
+    const secureContext = make(context, `unable to use specified client cert (${where(o.certFile)}) & key (${where(o.keyFile)})`)
+    const known = o.knownCertificate === undefined ? {} : { known: o.knownCertificate }
+    const options = { secureContext, rejectUnauthorized: !o.insecureSkipVerify, ...known }
+    return o.serverName === '' ? options : { ...options, servername: o.serverName }
+  }
+}
+
+function make(options: SecureContextOptions, failure: string): SecureContext {
+  try {
+    return createSecureContext(options)
+  } catch (thrown) {
+    throw invalid(`${failure}: ${messageOf(thrown)}`, thrown)
+  }
+}
+
+function invalid(message: string, cause?: unknown): PromhiveError {
+  return new PromhiveError('CONFIG_INVALID', message, {}, cause)
+}

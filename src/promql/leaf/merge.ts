@@ -1,0 +1,113 @@
+// Merges the results of a leaf from several sources.
+import { Accumulator, Grouping, type PartialAggregate } from '../aggregation.ts'
+import { Annotations } from '../annotations.ts'
+import type { Budget } from '../budget.ts'
+import type { Leaf, LeafResult, LeafStats } from './leaf.ts'
+import { keepExtremes } from '../ranking.ts'
+import { dropsName, pushRow, startVector, type Vector } from '../vector.ts'
+
+/** Gives the result that the leaf would have if it had run on one source with all series. No series may be in two sources. */
+export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], budget: Budget): LeafResult {
+  if (results.length === 1) return results[0]!
+  const { steps } = leaf.grid
+  const annotations = new Annotations()
+  const stats: LeafStats = { samples: new Float64Array(steps), read: new Float64Array(steps), peak: 0, series: 0 }
+  for (const result of results) {
+    for (const annotation of result.annotations) annotations.add(annotation)
+    addTo(stats.samples, result.stats.samples)
+    addTo(stats.read, result.stats.read)
+    stats.peak += result.stats.peak
+    stats.series += result.stats.series
+  }
+  const merged: LeafResult = { vector: null, parts: [], kept: [], raw: null, annotations: annotations.entries, stats }
+  if (leaf.work.kind === 'raw') {
+    merged.raw = results.flatMap((result) => result.raw ?? [])
+    return merged
+  }
+  if (leaf.wantsVector)
+    merged.vector = concatenate(
+      steps,
+      results.map((result) => result.vector!),
+      budget,
+    )
+  leaf.aggregates.forEach((aggregate, i) => {
+    if (aggregate.op === 'topk' || aggregate.op === 'bottomk') {
+      const all = concatenate(
+        steps,
+        results.map((result) => result.kept[i]!),
+        budget,
+      )
+      merged.kept.push(keepExtremes(all, aggregate, aggregate.k, new Annotations(), budget, null))
+      merged.parts.push(null)
+      return
+    }
+    const grouping = new Grouping(aggregate.grouping, aggregate.without)
+    const accumulator = new Accumulator(aggregate.op, steps, grouping, aggregate.exprSpan, annotations, budget)
+    openGroups(
+      grouping,
+      results.map((result) => result.parts[i]!),
+    )
+    for (const result of results) accumulator.merge(result.parts[i]!)
+    merged.parts.push(accumulator.part())
+    merged.kept.push(null)
+  })
+  budget.notePeak(stats.peak)
+  return merged
+}
+
+function concatenate(steps: number, vectors: readonly Vector[], budget: Budget): Vector {
+  const filled = vectors.filter(({ length }) => length > 0)
+  const rows = filled.reduce((sum, { length }) => sum + length, 0)
+  const out = startVector(steps, rows, budget)
+  out.namesPending = filled.at(-1)?.namesPending ?? false
+  out.distinctWithoutNames = vectors.every(({ distinctWithoutNames }) => distinctWithoutNames)
+  const push = (from: Vector, row: number): void =>
+    pushRow(out, from.labels[row]!, from.histograms === null ? null : from.histograms[row]!, dropsName(from, row))
+  const order = creationOrder(filled)
+  if (order === null) {
+    for (const vector of filled) {
+      const base = out.length * steps
+      const cells = vector.length * steps
+      budget.tick(cells >> 3)
+      out.values.set(vector.values.subarray(0, cells), base)
+      out.presence.set(vector.presence.subarray(0, cells), base)
+      for (let row = 0; row < vector.length; row++) push(vector, row)
+    }
+    return out
+  }
+  const owners = filled.flatMap((vector) => new Array<Vector>(vector.length).fill(vector))
+  const places = filled.flatMap(({ length }) => Array.from({ length }, (_, row) => row))
+  order.forEach((one, i) => {
+    const [from, row] = [owners[one]!, places[one]!]
+    budget.tick(steps >> 3)
+    out.values.set(from.values.subarray(row * steps, (row + 1) * steps), i * steps)
+    out.presence.set(from.presence.subarray(row * steps, (row + 1) * steps), i * steps)
+    push(from, row)
+  })
+  return out
+}
+
+/** The groups of all parts in the order of their oldest series, which is the order in which Prometheus finds them; null if they are in this order. */
+export function groupOrder(parts: readonly PartialAggregate[]): number[] | null {
+  return creationOrder(parts.map(({ labels, createdUs }) => ({ length: labels.length, createdUs })))
+}
+
+function openGroups(grouping: Grouping, parts: readonly PartialAggregate[]): void {
+  const order = groupOrder(parts)
+  if (order === null) return
+  const all = parts.flatMap(({ labels }) => labels)
+  for (const group of order) grouping.groupOf(all[group]!)
+}
+
+/** Indexes in the joined lists, sorted by creation; null if they are sorted already, or if some creation times are unknown. */
+function creationOrder(lists: readonly Readonly<{ length: number; createdUs: readonly number[] | null }>[]): number[] | null {
+  const filled = lists.filter(({ length }) => length > 0)
+  if (filled.some(({ createdUs }) => createdUs === null)) return null
+  const times = filled.length === 1 ? filled[0]!.createdUs! : filled.flatMap(({ createdUs }) => createdUs!)
+  if (times.every((time, i) => i === 0 || times[i - 1]! <= time)) return null
+  return Array.from(times, (_, i) => i).sort((a, b) => times[a]! - times[b]!)
+}
+
+export function addTo(into: Float64Array, from: Float64Array): void {
+  for (let k = 0; k < from.length; k++) into[k]! += from[k]!
+}

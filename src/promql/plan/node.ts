@@ -1,0 +1,98 @@
+// The parts of a plan: nodes, with the times at which they are evaluated, and leaves.
+import type { Matcher } from '../../model/matcher.ts'
+import type { AggregateOp, BinaryOp, PromqlFeatures, Span, ValueType, VectorMatching } from '../ast.ts'
+import type { RangeCall } from '../functions/range.ts'
+import type { Grid, Leaf } from '../leaf/leaf.ts'
+
+export type NodeBody =
+  | Readonly<{ kind: 'number'; value: number }>
+  | Readonly<{ kind: 'time' }>
+  | Readonly<{ kind: 'string'; value: string }>
+  /** A result of a leaf: its series (part −1), one of its aggregations, or raw samples. */
+  | Readonly<{ kind: 'leaf'; leaf: number; part: number }>
+  /** Evaluated at one step, because the value is the same at all steps. */
+  | Readonly<{ kind: 'constant'; of: Node }>
+  /** A range function over a subquery. */
+  | Readonly<{
+      kind: 'subqueryCall'
+      call: RangeCall
+      params: readonly Node[]
+      of: Node
+      firstEndMs: number
+      stepMs: number
+      offsetMs: number
+      spans: Spans
+    }>
+  /** A subquery that is the result of an instant query. */
+  | Readonly<{ kind: 'subquery'; of: Node }>
+  | Readonly<{
+      kind: 'aggregate'
+      op: AggregateOp
+      of: Node
+      param: Node | null
+      /** Label that count_values writes. */
+      label: string
+      grouping: readonly string[]
+      without: boolean
+      spans: Spans
+    }>
+  | Readonly<{
+      kind: 'call'
+      func: string
+      args: readonly Node[]
+      /** String arguments in their order. */
+      strings: readonly string[]
+      /** For absent and absent_over_time, the labels of the result; for info, the data label matchers. */
+      matchers: readonly Matcher[]
+      /** Positions of the call and of its arguments. */
+      spans: Spans
+    }>
+  | Readonly<{ kind: 'negate'; of: Node }>
+  | Readonly<{
+      kind: 'binary'
+      op: BinaryOp
+      left: Node
+      right: Node
+      returnBool: boolean
+      matching: VectorMatching | null
+      spans: Spans
+    }>
+
+/** Positions for annotations. If nodes are shared, the last position in the query counts, as in Prometheus. */
+export type Spans = { list: readonly Span[] }
+
+export type Node = NodeBody & Readonly<{ id: number; grid: Grid; type: ValueType }>
+
+export type Plan = Readonly<{
+  root: Node
+  leaves: readonly PlannedLeaf[]
+  /** Numbers of leaves in the order in which they can run. The leaves of a stage need scalar arguments from earlier stages. Usually there is only one stage. */
+  stages: readonly (readonly number[])[]
+  grid: Grid
+  isInstant: boolean
+  type: ValueType
+  features: PromqlFeatures
+  nodeCount: number
+}>
+
+/** A leaf, and the nodes that give scalar arguments which are not known yet. */
+export type PlannedLeaf = { leaf: Leaf; params: readonly Node[]; stage: number }
+
+export function childrenOf(node: Node): readonly Node[] {
+  switch (node.kind) {
+    case 'constant':
+    case 'subquery':
+    case 'negate':
+      return [node.of]
+    case 'subqueryCall':
+      return [...node.params, node.of]
+    case 'aggregate':
+      return node.param === null ? [node.of] : [node.param, node.of]
+    case 'call':
+      return node.args
+    case 'binary':
+      return [node.left, node.right]
+    default:
+      return []
+  }
+}

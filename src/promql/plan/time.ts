@@ -1,0 +1,67 @@
+// Finds the expressions that have the same value at every step.
+// Source of the rules: prometheus promql/engine.go preprocessExprHelper.
+import type { Expr } from '../ast.ts'
+import { sharedReference, type TimesOfQuery } from '../info-reference.ts'
+import { traitsOf } from '../functions/signatures.ts'
+
+export function withoutParens(expr: Expr): Expr {
+  while (expr.kind === 'paren') expr = expr.expr
+  return expr
+}
+
+/** invariant: the value is the same at every step. wrap: evaluating it once is worth while. This is not so for numbers, and range vectors are left to their function. */
+export type Invariance = Readonly<{ invariant: boolean; wrap: boolean }>
+
+/** Remembers the result for each expression of one query. */
+export class InvarianceFinder {
+  readonly #known = new Map<Expr, Invariance>()
+  readonly #times: TimesOfQuery
+  constructor(times: TimesOfQuery) {
+    this.#times = times
+  }
+  of(expr: Expr): Invariance {
+    const known = this.#known.get(expr)
+    if (known !== undefined) return known
+    const found = this.#find(expr)
+    this.#known.set(expr, found)
+    return found
+  }
+
+  #find(expr: Expr): Invariance {
+    switch (expr.kind) {
+      case 'selector':
+        return { invariant: expr.at !== null, wrap: expr.at !== null }
+      case 'matrix':
+        return { invariant: expr.selector.at !== null, wrap: false }
+      case 'subquery':
+        return { invariant: expr.at !== null, wrap: false }
+      case 'aggregate': {
+        const inner = this.of(expr.expr)
+        const param = expr.param === null || this.of(expr.param).invariant
+        return { invariant: inner.invariant && param, wrap: inner.wrap }
+      }
+      case 'binary': {
+        const both = this.of(expr.left).invariant && this.of(expr.right).invariant
+        return { invariant: both, wrap: both }
+      }
+      case 'call': {
+        const traits = traitsOf(expr.func)
+        if (traits.isOfQuery === true) return { invariant: true, wrap: false }
+        const args = expr.args.map(withoutParens)
+        if (expr.func === 'info') {
+          const same = this.of(args[0]!).invariant && sharedReference(args[0]!, this.#times) !== null
+          return { invariant: same, wrap: same }
+        }
+        const all = args.every((arg) => this.of(arg).invariant)
+        const safe = traits.dependsOnTime !== true || (expr.func === 'timestamp' && args.every((arg) => arg.kind === 'selector'))
+        return { invariant: all && safe, wrap: all && safe }
+      }
+      case 'paren':
+      case 'unary':
+        return this.of(expr.expr)
+      case 'string':
+      case 'number':
+        return { invariant: true, wrap: false }
+    }
+  }
+}

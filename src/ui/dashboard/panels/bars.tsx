@@ -1,0 +1,89 @@
+// Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
+import { largest } from '../../extremes.ts'
+import { visible } from '../colors.ts'
+import { rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
+import type { PanelProps } from './props.ts'
+import type { Cell } from '../reduce.ts'
+import { usePageColors } from '../theme-colors.ts'
+import { withUnit } from '../units.ts'
+
+type Bar = Readonly<{ name: string; value: Cell; item: Item }>
+
+const barsMax = 100
+
+function Bars({ bars, count }: { bars: readonly Bar[]; count: number }) {
+  const colors = usePageColors()
+  const numbers = bars.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : []))
+  const most = Math.max(0, largest(numbers))
+  return (
+    <div class="bars" tabIndex={0} role="group" aria-label="Values">
+      {bars.map(({ name, value, item }, i) => {
+        const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.look }, [])
+        const { text, color } = shownValue(value, item.look, { min, max }, item.index, colors.theme)
+        const share = typeof value === 'number' ? Math.max(0, Math.min(1, (value - min) / (max - min || 1))) : 0
+        return (
+          <div key={i} class="bar-of">
+            <span class="text" title={name.slice(0, 1000)}>
+              {name.slice(0, 200)}
+            </span>
+            <span class="track">
+              <i style={{ width: `${share * 100}%`, background: visible(color, colors.theme, 3) || colors.main }} />
+            </span>
+            <b style={color === '' ? {} : { color }}>{text}</b>
+          </div>
+        )
+      })}
+      {count > bars.length && <p class="quiet small">{count - bars.length} more</p>}
+    </div>
+  )
+}
+
+export default function BarsPanel({ panel, answer }: PanelProps) {
+  const { singles, count } = singlesOf(panel, answer.frames)
+  return <Bars bars={singles} count={count} />
+}
+
+/** A bar for each number in each row, with the text or time of the row as its name. A series has one bar, for its newest value. */
+export function ColumnsPanel({ panel, answer }: PanelProps) {
+  const byFrame = [...Map.groupBy(answer.items, ({ frame }) => frame).values()]
+  const isSeries = byFrame.every((items) => items.every(({ field }) => field.kind !== 'string'))
+  if (isSeries) {
+    const { singles, count } = singlesOf(panel, answer.frames)
+    return <Bars bars={singles} count={count} />
+  }
+  const bars = byFrame.flatMap((items) => {
+    const names = items.find(({ name }) => name === panel.options.xField) ?? items.find(({ field }) => field.kind === 'string')
+    const numbers = items.filter(({ field, look }) => field.kind === 'number' && look.isHidden !== true)
+    return (names?.field.values ?? []).flatMap((name, i) =>
+      numbers.map((item) => ({
+        name: numbers.length > 1 ? `${name ?? ''} ${item.name}` : String(name),
+        value: item.field.values[i] ?? null,
+        item,
+      })),
+    )
+  })
+  return <Bars bars={bars.slice(0, barsMax)} count={bars.length} />
+}
+
+const spans = 20
+
+export function HistogramPanel({ answer }: PanelProps) {
+  const items = answer.items.filter(({ field }) => field.kind === 'number')
+  const values = items.flatMap(({ field }) =>
+    field.values.filter((value): value is number => typeof value === 'number' && Number.isFinite(value)),
+  )
+  const first = items[0]
+  if (first === undefined || values.length === 0) return null
+  const { min, max } = rangeOf({}, items.map(({ field }) => field)) // prettier-ignore
+  const width = (max - min) / spans || 1
+  const counts = new Array<number>(max === min ? 1 : spans).fill(0)
+  for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / width))]!++
+  const { unit, decimals } = first.look
+  const item = { ...first, look: { colorMode: 'palette-classic' }, index: 0 }
+  const bars = counts.map((count, i) => ({
+    name: `${withUnit(min + i * width, unit, decimals)} – ${withUnit(min + (i + 1) * width, unit, decimals)}`,
+    value: count,
+    item,
+  }))
+  return <Bars bars={bars} count={bars.length} />
+}

@@ -1,0 +1,86 @@
+// The content of a panel. The code for each kind of panel is loaded when the first of its panels comes into view.
+import type { ComponentType } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
+import { whyEmpty } from '../../why-empty.ts'
+import type { PanelAnswer } from './data.ts'
+import type { Shown } from '../queries.ts'
+import { hasRows } from '../transformations/tables.ts'
+import type { PanelProps } from './props.ts'
+
+type Body = ComponentType<PanelProps>
+
+const loaders: Readonly<Partial<Record<PanelKind, () => Promise<Body>>>> = {
+  graph: async () => (await import('./graph.tsx')).default,
+  stat: async () => (await import('./stat.tsx')).default,
+  gauge: async () => (await import('./gauge.tsx')).default,
+  bars: async () => (await import('./bars.tsx')).default,
+  columns: async () => (await import('./bars.tsx')).ColumnsPanel,
+  histogram: async () => (await import('./bars.tsx')).HistogramPanel,
+  table: async () => (await import('./table.tsx')).default,
+  pie: async () => (await import('./pie.tsx')).default,
+  heat: async () => (await import('./heat.tsx')).default,
+  timeline: async () => (await import('./timeline.tsx')).default,
+  text: async () => (await import('./text.tsx')).default,
+  alerts: async () => (await import('./lists.tsx')).AlertsPanel,
+  dashboards: async () => (await import('./lists.tsx')).DashboardsPanel,
+}
+const loaded = new Map<PanelKind, Body>()
+
+const load = async (kind: PanelKind): Promise<Body | null> => {
+  const found = (await loaders[kind]?.()) ?? null
+  if (found !== null) loaded.set(kind, found)
+  return found
+}
+
+/** Number of panels that usually fit on the first screen. */
+const firstPanels = 12
+
+/** Loads the code for the first panels, while the values of variables are still being requested. */
+export function loadFirstBodies(panels: readonly Readonly<{ kind: PanelKind }>[]): void {
+  for (const kind of new Set(panels.slice(0, firstPanels).map((one) => one.kind))) load(kind).catch(() => {})
+}
+
+/** Null until the code has been loaded. */
+export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
+  const [body, setBody] = useState<{ Found: Body } | null>(() => (loaded.has(kind) ? { Found: loaded.get(kind)! } : null))
+  useEffect(() => {
+    if (!isWanted || body !== null) return
+    load(kind).then(
+      (Found) => Found !== null && setBody({ Found }),
+      () => {},
+    )
+  }, [isWanted])
+  return body?.Found ?? null
+}
+
+/** Kinds of panels without queries. */
+export const asksNothing = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)
+
+/** Whether all values are NaN, as for ratios of rates that are zero, so that there is nothing to draw. */
+export const hasNoNumbers = ({ items }: PanelAnswer): boolean => {
+  const numbers = items.filter(({ field }) => field.kind === 'number')
+  return (
+    numbers.length > 0 &&
+    items.every(({ field }) => field.kind !== 'string') &&
+    numbers.every(({ field }) => field.values.every((value) => value === null || Number.isNaN(value)))
+  )
+}
+
+export const isEmpty = ({ frames }: PanelAnswer): boolean => !hasRows(frames)
+
+/** Explains why the first expression has no result, like the page /query. */
+export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {
+  const [reason, setReason] = useState('')
+  const expr = answer.asks[0]?.expr ?? ''
+  useEffect(() => {
+    const own = new AbortController()
+    if (expr !== '') whyEmpty(expr, shown.endMs, own.signal).then((text) => own.signal.aborted || setReason(text), () => {}) // prettier-ignore
+    return () => own.abort()
+  }, [expr])
+  return (
+    <p class="nothing">
+      <b>No data.</b> {reason}
+    </p>
+  )
+}

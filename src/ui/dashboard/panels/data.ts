@@ -1,0 +1,74 @@
+// Requests the data of a panel, while it is in view, and again as time passes.
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { PanelData } from '../../../../protocols/http/dashboards.ts'
+import { againMs, isPassing } from '../../api.ts'
+import { framesOf, type Frame } from '../frames.ts'
+import { itemsOf, type Item } from '../fields.ts'
+import { settlePatterns } from '../patterns/patterns.ts'
+import { asksOf, type Ask, type Shown } from '../queries.ts'
+import { answerOf, type Answered } from '../requests.ts'
+import { transformed } from '../transformations/tables.ts'
+import type { Scope } from '../variables/variables.ts'
+
+export type PanelAnswer = Readonly<{
+  asks: readonly Ask[]
+  frames: readonly Frame[]
+  items: readonly Item[]
+  problems: readonly string[]
+  /** Whether there are more series than a panel shows. */
+  isCut: boolean
+}>
+export type PanelInput = Readonly<{ panel: PanelData; shown: Shown; widthPx: number; scrapeMs: number; scope: Scope }>
+
+/** Null until the first answer. @param isInView panels that are not in view send no queries. */
+export function usePanelAnswer(
+  { panel, shown, widthPx, scrapeMs, scope }: PanelInput,
+  isInView: boolean,
+): Readonly<{ answer: PanelAnswer | null; isLoading: boolean }> {
+  const [answer, setAnswer] = useState<PanelAnswer | null>(null)
+  const [isLoading, setLoading] = useState(false)
+  const [tries, setTries] = useState(0)
+  /** Identifies the request whose answer is shown. */
+  const known = useRef('')
+  const asks = asksOf(panel, shown, widthPx, scrapeMs, scope)
+  const key = JSON.stringify(asks.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]))
+  useEffect(() => {
+    if (!isInView || known.current === key) return
+    const own = new AbortController()
+    setLoading(true)
+    void Promise.allSettled(asks.map((one) => answerOf(one, own.signal))).then(async (results) => {
+      if (own.signal.aborted) return
+      const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
+      if (failures.some(isPassing)) window.setTimeout(() => own.signal.aborted || setTries((count) => count + 1), againMs)
+      else known.current = key
+      const next = await prepared(panel, asks, results)
+      if (own.signal.aborted) return
+      // While the server cannot be reached, the previous data stays
+      setAnswer((before) =>
+        failures.some(isPassing) && before !== null
+          ? before
+          : { ...next, problems: [...new Set(failures.map((thrown) => (thrown instanceof Error ? thrown.message : String(thrown))))] },
+      )
+      setLoading(false)
+    })
+    return () => own.abort()
+  }, [key, isInView, tries])
+  return { answer, isLoading }
+}
+
+async function prepared(
+  panel: PanelData,
+  asks: readonly Ask[],
+  results: readonly PromiseSettledResult<Answered>[],
+): Promise<Omit<PanelAnswer, 'problems'>> {
+  const hasSeveral = asks.filter(({ query }) => query.format === 'table').length > 1
+  const answers = results.flatMap((result, i) => (result.status === 'fulfilled' ? [{ ask: asks[i]!, ...result.value }] : []))
+  const raw = answers.flatMap(({ ask, data }) => framesOf(ask, data, hasSeveral))
+  const isCut = answers.some(({ warnings }) => warnings.some((text) => text.includes('truncated')))
+  for (;;) {
+    const frames = transformed(raw, panel.transformations)
+    const items = itemsOf(panel, frames)
+    // A pattern that runs in the worker may not have its result yet
+    if (!(await settlePatterns())) return { asks, frames, items, isCut }
+  }
+}

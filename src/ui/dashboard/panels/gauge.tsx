@@ -1,0 +1,60 @@
+// Draws values as arcs on a scale. The rim shows the thresholds.
+import type { FieldData } from '../../../../protocols/http/dashboards.ts'
+import { visible } from '../colors.ts'
+import { rangeOf, shownValue, singlesOf, type Range } from '../fields.ts'
+import type { PanelProps } from './props.ts'
+import { usePageColors } from '../theme-colors.ts'
+
+const [fromDegrees, toDegrees] = [-120, 120]
+
+export default function GaugePanel({ panel, answer }: PanelProps) {
+  const colors = usePageColors()
+  const { singles } = singlesOf(panel, answer.frames)
+  return (
+    <div class="stats gauges">
+      {singles.map(({ name, value, item }, i) => {
+        const look = item.look.max === undefined && item.look.unit === 'percentunit' ? { max: 1, min: 0, ...item.look } : item.look
+        const all = rangeOf(
+          { min: 0, ...look, ...(look.max === undefined && { max: Math.max(100, typeof value === 'number' ? value : 0) }) },
+          [],
+        )
+        const { text, color } = shownValue(value, look, all, item.index, colors.theme)
+        const share = typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
+        return (
+          <div key={i} class="gauge" style={{ '--length': String(Math.max(4, text.length)) }}>
+            <svg viewBox="-50 -50 100 80" aria-hidden="true">
+              <path d={arc(0, 1, 40)} fill="none" stroke={colors.rule} stroke-width="12" />
+              <path d={arc(0, share, 40)} fill="none" stroke={visible(color, colors.theme, 3) || colors.main} stroke-width="12" />
+              {rim(look, all).map(({ from, to, color: own }, at) => (
+                <path key={at} d={arc(from, to, 48.5)} fill="none" stroke={visible(own, colors.theme, 3) || colors.rule} stroke-width="2" />
+              ))}
+            </svg>
+            <b style={color === '' ? {} : { color }}>{text}</b>
+            {(singles.length > 1 || panel.title === '') && <span class="name-of">{name.slice(0, 200)}</span>}
+          </div>
+        )
+      })}
+    </div>
+  )
+}
+
+function arc(from: number, to: number, radius: number): string {
+  const [start, end] = [from, to].map((share) => {
+    const angle = ((fromDegrees + Math.max(0, Math.min(1, share)) * (toDegrees - fromDegrees)) * Math.PI) / 180
+    return [(radius * Math.sin(angle)).toFixed(2), (-radius * Math.cos(angle)).toFixed(2)].join(' ')
+  }) as [string, string]
+  return `M ${start} A ${radius} ${radius} 0 ${(to - from) * (toDegrees - fromDegrees) > 180 ? 1 : 0} 1 ${end}`
+}
+
+function rim({ thresholds }: FieldData, range: Range): readonly Readonly<{ from: number; to: number; color: string }>[] {
+  const steps = thresholds?.steps ?? []
+  const share = (value: number | null): number =>
+    value === null ? 0 : thresholds?.isPercentage === true ? value / 100 : (value - range.min) / (range.max - range.min || 1)
+  return steps
+    .map(({ value, color }, i) => ({
+      from: i === 0 ? 0 : Math.max(0, share(value)),
+      to: i === steps.length - 1 ? 1 : Math.min(1, share(steps[i + 1]!.value)),
+      color,
+    }))
+    .filter(({ from, to }) => to > from)
+}

@@ -1,0 +1,287 @@
+// Draws lines, areas, bars and points over time. All graphs of a page share the pointer and the zoom.
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import uPlot, { type AlignedData } from 'uplot'
+import { largest } from '../../extremes.ts'
+import { timeText } from '../../text.ts'
+import { fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
+import { Legend } from './legend.tsx'
+import { axisRange, axisTexts, linesOf, type Line, type Lines } from './lines.ts'
+import { drawMarks, type Mark } from '../marks.ts'
+import type { PanelProps } from './props.ts'
+import { thresholdColor } from '../fields.ts'
+import { visible } from '../colors.ts'
+import { usePageColors, type PageColors } from '../theme-colors.ts'
+import { withUnit } from '../units.ts'
+
+const powersOfTwo = Array.from({ length: 60 }, (_, i) => 2 ** i)
+const isBinary = (unit = ''): boolean => /^([kmgtp]?(bytes|bits)|bin[Bb]ps)$/.test(unit)
+
+const spreadOf = (count: number): number => (count > 50 ? 0.6 : 1)
+
+export default function GraphPanel({ panel, answer, shown, zoom, marks }: PanelProps) {
+  const colors = usePageColors()
+  const place = useRef<HTMLDivElement>(null)
+  const plot = useRef<uPlot | null>(null)
+  const [only, setOnly] = useState<number | null>(null)
+  const latest = useRef({ zoom, marks })
+  latest.current = { zoom, marks }
+  /** Position of the pointer, because a new graph does not know it. */
+  const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
+  const [pointed, setPointed] = useState<Readonly<{ at: number; left: number; top: number; near: number | null }> | null>(null)
+  const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
+  const { times, lines } = drawn
+  useEffect(() => {
+    const box = place.current
+    if (box === null) return
+    const size = { width: box.clientWidth, height: Math.max(60, box.clientHeight) }
+    const made = new uPlot(
+      { ...size, ...optionsOf(drawn, shown, colors, () => latest.current.marks) },
+      [times, ...lines.map(({ column }) => column)] as unknown as AlignedData,
+      box,
+    )
+    made.over.addEventListener('pointerenter', () => (pointer.current = { left: -10, top: -10 }))
+    made.over.addEventListener('pointerleave', () => ((pointer.current = null), setPointed(null)))
+    let near: number | null = null
+    made.hooks.setSeries = [(_self: uPlot, index: number | null) => (near = index === null ? null : index - 1)]
+    made.hooks.setCursor = [
+      ({ cursor: { idx, left = 0, top = 0 } }: uPlot) => {
+        if (pointer.current === null) return
+        pointer.current = { left, top }
+        setPointed(typeof idx === 'number' ? { at: idx, left, top, near } : null)
+      },
+    ]
+    made.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
+    const end = fitted(made, box, () => Math.max(60, box.clientHeight))
+    plot.current = made
+    if (pointer.current !== null) made.setCursor(pointer.current)
+    return () => {
+      end()
+      plot.current = null
+    }
+  }, [drawn, shown.startMs, shown.endMs, colors])
+  useEffect(() => plot.current?.redraw(false), [marks])
+  useEffect(() => {
+    const made = plot.current
+    if (made === null) return
+    for (const i of lines.keys()) {
+      const show = only === null || only === i
+      // Setting even an unchanged line would redraw the graph
+      if (made.series[i + 1]!.show !== show) made.setSeries(i + 1, { show })
+    }
+  }, [only, drawn])
+  return (
+    <div class={`with-legend ${panel.options.legend?.placement === 'right' ? 'beside' : ''}`}>
+      <div
+        ref={place}
+        class="plot"
+        role="img"
+        aria-label={`Graph of ${lines.length} series${panel.title === '' ? '' : `: ${panel.title}`}`}
+      >
+        {pointed !== null && (
+          <Pointed
+            lines={lines}
+            time={times[pointed.at]!}
+            pointed={pointed}
+            width={place.current?.clientWidth ?? 0}
+            events={eventsAt(marks, times, pointed.at)}
+          />
+        )}
+      </div>
+      <Legend lines={lines} options={panel.options.legend} only={only} choose={(index) => setOnly(only === index ? null : index)} />
+    </div>
+  )
+}
+
+const pointedMax = 12
+
+/** Events near this time: within a hundredth of the range. */
+function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
+  const aroundMs = Math.max(1, ((times.at(-1) ?? 0) - times[0]!) * 10)
+  const ms = times[at]! * 1000
+  return [...new Set(marks.filter(({ fromMs, toMs }) => fromMs - aroundMs <= ms && ms <= toMs + aroundMs).map(({ text }) => text))].slice(
+    0,
+    5,
+  )
+}
+
+/** Shows the values at the time under the pointer, the largest first, and emphasizes the nearest line. */
+function Pointed({
+  lines,
+  time,
+  pointed,
+  width,
+  events,
+}: {
+  lines: readonly Line[]
+  time: number
+  pointed: { at: number; left: number; top: number; near: number | null }
+  width: number
+  events: readonly string[]
+}) {
+  const rows = lines
+    .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
+    .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
+    .sort((a, b) => Number(b.i === pointed.near) - Number(a.i === pointed.near) || b.value - a.value)
+  const isRight = pointed.left > width / 2
+  const place = isRight ? { right: `${Math.max(0, width - pointed.left - 40)}px` } : { left: `${pointed.left + 76}px` }
+  return (
+    <div class="pointed" style={place}>
+      <b>{timeText(time * 1000)}</b>
+      {rows.slice(0, pointedMax).map(({ line, i, value }) => (
+        <span key={i} class={i === pointed.near ? 'near' : ''}>
+          <i style={{ background: line.color }} /> <span class="text">{line.item.name.slice(0, 200)}</span>{' '}
+          <b>{withUnit(value, line.item.look.unit, line.item.look.decimals)}</b>
+        </span>
+      ))}
+      {rows.length > pointedMax && <span class="quiet">{rows.length - pointedMax} more</span>}
+      {events.map((text) => (
+        <span key={text}>{text.slice(0, 200)}</span>
+      ))}
+    </div>
+  )
+}
+
+function optionsOf(
+  { lines, scales, times }: Lines,
+  shown: PanelProps['shown'],
+  colors: PageColors,
+  marksNow: () => readonly Mark[],
+): Omit<uPlot.Options, 'width' | 'height'> {
+  const axis = {
+    stroke: colors.quiet,
+    grid: { stroke: colors.rule, width: 1 },
+    ticks: { stroke: colors.rule, width: 1 },
+    font: '11px system-ui, sans-serif',
+  }
+  const names = [...scales.keys()]
+  const sized = [...scales].map(([name, look], i): uPlot.Axis => {
+    const isRight = look.axis === 'right' || (i > 0 && look.axis !== 'left')
+    return {
+      ...axis,
+      scale: name,
+      side: isRight ? 1 : 3,
+      show: look.axis !== 'hidden',
+      ...(i > 0 && { grid: { show: false } }),
+      ...(look.axisLabel !== undefined && { label: look.axisLabel, labelSize: 18, labelFont: '11px system-ui, sans-serif' }),
+      size: (_self, texts) => 20 + 6.6 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
+      // For binary units, the ticks are powers of two
+      ...(isBinary(look.unit) && { incrs: powersOfTwo }),
+      values: (_self, ticks) => axisTexts(ticks, look),
+    }
+  })
+  return {
+    legend: { show: false },
+    padding: [8, sized.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
+    cursor: {
+      drag: { x: true, y: false },
+      focus: { prox: 20 },
+      points: { size: 5 },
+      // Selections are not shared, because one zoom changes all graphs
+      sync: {
+        key: 'dashboard',
+        scales: ['x', null],
+        setSeries: false,
+        filters: { pub: (type) => type === 'mousemove' || type === 'mouseleave' },
+      },
+    },
+    focus: { alpha: 0.3 },
+    ...inChosenZone(),
+    scales: {
+      x: { min: shown.startMs / 1000, max: shown.endMs / 1000 },
+      ...Object.fromEntries(
+        names.map((name) => {
+          const look = scales.get(name)!
+          const own = lines.filter(({ scale }) => scale === name)
+          const hasGround = own.some(({ item }) => (item.look.fillOpacity ?? 0) > 0 || item.look.drawStyle === 'bars')
+          const log = look.logBase ?? 0
+          return [
+            name,
+            log > 0
+              ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
+              : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(look, hasGround, min, max) },
+          ]
+        }),
+      ),
+    },
+    axes: [
+      {
+        ...axis,
+        space: 70,
+        size: 32,
+        values: timeTicks,
+      },
+      ...sized,
+    ],
+    bands: lines.flatMap(({ below, color, item }, i) =>
+      below < 0 ? [] : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.look.fillOpacity) }],
+    ),
+    series: [{}, ...lines.map((line) => seriesOf(line, times.length, lines.length))],
+    hooks: {
+      drawClear: [(self) => drawMarks(self, marksNow(), colors)],
+      draw: [(self) => drawThresholds(self, lines, colors)],
+    },
+  }
+}
+
+const filled = (color: string, opacity = 0): string => `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55).toString(16).padStart(2, '0')}` // prettier-ignore
+
+function seriesOf({ item: { look }, color, scale }: Line, points: number, lines: number): uPlot.Series {
+  const {
+    drawStyle = 'line',
+    lineWidth = 1,
+    fillOpacity = 0,
+    isDashed = false,
+    isStepped = false,
+    points: wanted = 'auto',
+    spansGaps = false,
+  } = look
+  const isPoints = drawStyle === 'points'
+  return {
+    scale,
+    stroke: color,
+    width: isPoints ? 0 : lineWidth * (lineWidth === 1 ? 1.25 : 1),
+    spanGaps: spansGaps,
+    ...(isDashed && { dash: [6, 4] }),
+    ...(fillOpacity > 0 && !isPoints && { fill: filled(color, fillOpacity) }),
+    ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [spreadOf(points), 60] }) }),
+    ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
+    ...(isPoints && { paths: () => null }),
+    points: {
+      size: isPoints ? 5 : 4,
+      ...(isPoints && { stroke: color, fill: color }),
+      show: (self, series) => isPoints || wanted === 'always' || (drawStyle === 'line' && lines < 100 && isSparse(self.data[series]!)),
+    },
+  }
+}
+
+/** Whether all points have gaps around them, so that no line would be visible. */
+function isSparse(column: ArrayLike<number | null | undefined>): boolean {
+  let last = -2
+  for (let i = 0; i < column.length; i++) {
+    if (typeof column[i] !== 'number') continue
+    if (last === i - 1) return false
+    last = i
+  }
+  return last >= 0
+}
+
+function drawThresholds(plot: uPlot, lines: readonly Line[], colors: PageColors): void {
+  const line = lines.find(({ item }) => (item.look.thresholdsStyle ?? 'off') !== 'off')
+  if (line === undefined) return
+  const { thresholds } = line.item.look
+  const { ctx, bbox } = plot
+  ctx.save()
+  ctx.lineWidth = devicePixelRatio
+  ctx.setLineDash([6 * devicePixelRatio, 4 * devicePixelRatio])
+  for (const { value } of thresholds?.steps ?? []) {
+    if (value === null) continue
+    const y = plot.valToPos(value, line.scale, true)
+    if (y < bbox.top || y > bbox.top + bbox.height) continue
+    ctx.strokeStyle = visible(thresholdColor(value, thresholds, { min: 0, max: 100 }), colors.theme, 3) || colors.bad
+    ctx.beginPath()
+    ctx.moveTo(bbox.left, y)
+    ctx.lineTo(bbox.left + bbox.width, y)
+    ctx.stroke()
+  }
+  ctx.restore()
+}

@@ -1,0 +1,112 @@
+// Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
+import type { FieldData } from '../../../../protocols/http/dashboards.ts'
+import { largest, smallest } from '../../extremes.ts'
+import type { Theme } from '../colors.ts'
+import { colorFor, rangeOf, type Item } from '../fields.ts'
+import { joined } from '../frames.ts'
+import { reduced, type Cell } from '../reduce.ts'
+import { visible } from '../colors.ts'
+import { withUnit } from '../units.ts'
+
+export type Line = Readonly<{
+  item: Item
+  color: string
+  /** The original values, for legend and pointer. */
+  values: readonly (Cell | undefined)[]
+  /** The values as they are drawn. */
+  column: readonly (number | null | undefined)[]
+  scale: string
+  /** Index of the line on which this one is stacked, or -1. */
+  below: number
+}>
+export type Lines = Readonly<{ times: readonly number[]; lines: readonly Line[]; scales: ReadonlyMap<string, FieldData> }>
+
+/** Values with the same unit share an axis, unless the file puts some of them on the other side. */
+const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string => `${axis === 'right' ? 'right ' : ''}${unit} ${logBase}`
+
+export function linesOf(items: readonly Item[], theme: Theme): Lines {
+  const numbers = new Map(items.map((item) => [item.field, item]))
+  const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
+  const lines: Line[] = []
+  const scales = new Map<string, FieldData>()
+  /** By group of stacked lines: the sums so far, and the last line. */
+  const stacks = new Map<string, { sums: Float64Array; last: number }>()
+  const totals = new Map<string, Float64Array>()
+  const shown = fields.flatMap(({ field }, at) => {
+    const item = numbers.get(field)
+    return item === undefined || item.look.isHidden === true ? [] : [{ item, values: columns[at]! }]
+  })
+  /** Negative values are stacked downwards, separately from positive ones. */
+  const groupOf = ({ look }: Item, values: readonly (Cell | undefined)[]): string => {
+    const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (look.isNegative === true)
+    return [scaleOf(look), look.stackGroup ?? 'A', look.drawStyle === 'bars', isBelow].join(' ')
+  }
+  for (const { item, values } of shown) {
+    if (item.look.stacking !== 'percent') continue
+    const sums = totals.get(groupOf(item, values)) ?? new Float64Array(times.length)
+    totals.set(groupOf(item, values), sums)
+    for (const [i, value] of values.entries()) if (typeof value === 'number') sums[i]! += value
+  }
+  for (const { item, values } of shown) {
+    const { look } = item
+    const scale = scaleOf(look)
+    if (!scales.has(scale)) scales.set(scale, look.stacking === 'percent' ? { ...look, unit: 'percent', min: 0, max: 100 } : look)
+    const sign = look.isNegative === true ? -1 : 1
+    const total = look.stacking === 'percent' ? totals.get(groupOf(item, values)) : undefined
+    let column = values.map((value, i) => {
+      if (typeof value !== 'number' || !Number.isFinite(value)) return value === undefined ? undefined : null
+      if ((look.logBase ?? 0) > 0 && value <= 0) return null
+      return (sign * value) / (total === undefined ? 1 : total[i]! / 100 || 1)
+    })
+    let below = -1
+    if (look.stacking === 'normal' || look.stacking === 'percent') {
+      const stack = stacks.get(groupOf(item, values)) ?? { sums: new Float64Array(times.length), last: -1 }
+      stacks.set(groupOf(item, values), stack)
+      below = stack.last
+      stack.last = lines.length
+      // At a gap in this line, the next one is stacked on the lines below
+      column = column.map((value, i) => (typeof value === 'number' ? (stack.sums[i]! += value) : value))
+    }
+    const range = look.colorMode?.startsWith('continuous') === true ? rangeOf(look, [item.field]) : { min: 0, max: 100 }
+    const mode =
+      look.colorMode === undefined || (look.colorMode === 'thresholds' && look.thresholds === undefined)
+        ? 'palette-classic'
+        : look.colorMode
+    const color = visible(
+      colorFor(reduced(item.field.values, 'lastNotNull'), { ...look, colorMode: mode }, range, item.index, theme),
+      theme,
+      3,
+    )
+    lines.push({ item, color: color || '#888888', values, column, scale, below })
+  }
+  return { times: times.map((ms) => ms / 1000), lines, scales }
+}
+
+/** The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits of the file. */
+export function axisRange(look: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
+  const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
+  let [low, high] =
+    finite.length === 0
+      ? [0, 1]
+      : [Math.min(smallest(finite), smallest(hasGround ? [0] : [])), Math.max(largest(finite), largest(hasGround ? [0] : []))]
+  if (look.axisMin !== undefined) low = Math.min(low, look.axisMin)
+  if (look.axisMax !== undefined) high = Math.max(high, look.axisMax)
+  if (low === high) [low, high] = low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
+  const room = (high - low) * 0.06
+  low = look.min ?? (low >= 0 && low - room < 0 ? 0 : low - (low === 0 ? 0 : room))
+  high = look.max ?? high + (high === 0 ? 0 : room)
+  return low < high ? [low, high] : [low, low + 1]
+}
+
+/** Labels of an axis, with as many digits as are needed to distinguish them. */
+export function axisTexts(ticks: readonly (number | null)[], { unit, decimals }: FieldData): string[] {
+  const texts = (digits?: number): string[] => ticks.map((tick) => (tick === null ? '' : withUnit(tick, unit, digits)))
+  const isClear = (found: readonly string[]): boolean => new Set(found).size === found.length
+  const plain = texts()
+  if (isClear(plain) || ticks.includes(null)) return plain
+  for (let digits = decimals ?? 1; digits <= 6; digits++) {
+    const found = texts(digits)
+    if (isClear(found)) return found
+  }
+  return plain
+}

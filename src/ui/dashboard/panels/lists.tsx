@@ -1,0 +1,68 @@
+// Panels that list active alerts or dashboards of this server.
+import type { AlertsData } from '../../../../protocols/http/prometheus-answers.ts'
+import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
+import { useApi } from '../../load.ts'
+import { Problem, State } from '../../parts/elements.tsx'
+import { agoText, alertLink, seriesText } from '../../text.ts'
+import type { PanelProps } from './props.ts'
+import { inExpression } from '../variables/variables.ts'
+
+const entriesMax = 100
+
+/** @returns whether labels match a text such as `job=~"a|b", severity="page"`. Any other text must be part of the alert's name. */
+function fits(labels: Readonly<Record<string, string>>, filter: string): boolean {
+  const matchers = [...filter.matchAll(/(\w+)\s*(=~|!~|!=|=)\s*"([^"]*)"/g)]
+  if (matchers.length === 0) return (labels['alertname'] ?? '').toLowerCase().includes(filter.toLowerCase())
+  return matchers.every(([, name, kind, value]) => {
+    const found = labels[name!] ?? ''
+    const isIn = kind!.endsWith('~') ? value === '.*' || (value === '.+' && found !== '') || value!.replace(/^\(|\)$/g, '').split('|').some((one) => one.replaceAll('\\', '') === found) : found === value // prettier-ignore
+    return kind!.startsWith('!') ? !isIn : isIn
+  })
+}
+
+export function AlertsPanel({ panel, scope }: PanelProps) {
+  const { answer, problem } = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
+  const filter = inExpression(panel.options.search ?? '', scope)
+  const alerts = (answer?.data.alerts ?? []).filter(({ labels }) => filter === '' || fits(labels, filter))
+  return (
+    <div class="listed" tabIndex={0} role="group" aria-label="Alerts">
+      <Problem text={problem} waits={answer === null} />
+      {answer !== null && alerts.length === 0 && <p class="nothing">No alert is active.</p>}
+      <ul>
+        {alerts.slice(0, entriesMax).map(({ labels, state, activeAt }) => {
+          const { alertname = '', ...rest } = labels
+          return (
+            <li key={seriesText(labels)}>
+              <State of={state === 'firing' ? 'bad' : 'waiting'}>{state}</State> <a href={alertLink(labels)}>{alertname.slice(0, 200)}</a>{' '}
+              <span class="quiet">
+                {seriesText(rest).slice(0, 300)}, {agoText(activeAt)}
+              </span>
+            </li>
+          )
+        })}
+      </ul>
+      {alerts.length > entriesMax && <p class="quiet">{alerts.length - entriesMax} more</p>}
+    </div>
+  )
+}
+
+export function DashboardsPanel({ panel }: PanelProps) {
+  const { answer, problem } = useApi<DashboardList>('api/promhive/dashboards')
+  const { search = '', tags = [], limit = 30 } = panel.options
+  const found = (answer?.data.dashboards ?? []).filter(
+    (one) => tags.every((tag) => one.tags.includes(tag)) && one.title.toLowerCase().includes(search.toLowerCase()),
+  )
+  return (
+    <div class="listed" tabIndex={0} role="group" aria-label="Dashboards">
+      <Problem text={problem} waits={answer === null} />
+      <ul>
+        {found.slice(0, limit).map(({ uid, title }) => (
+          <li key={uid}>
+            <a href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>{title}</a>
+          </li>
+        ))}
+      </ul>
+      {answer !== null && found.length === 0 && <p class="nothing">No dashboard fits.</p>}
+    </div>
+  )
+}

@@ -1,0 +1,175 @@
+// A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
+import { useRef, useState } from 'preact/hooks'
+import { useAway } from '../../parts/away.ts'
+import { clockText, queryLink } from '../../text.ts'
+import { followed } from '../links.ts'
+import { asksNothing, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
+import type { PanelProps } from './props.ts'
+import { useInView } from '../in-view.ts'
+import { usePanelAnswer, type PanelAnswer } from './data.ts'
+import { timeOfPanel, titleOf, type Shown } from '../queries.ts'
+import type { Placed } from '../arrange.ts'
+import { useMarksOfPanel, type AnnotationMarks } from '../annotations.ts'
+import { marksFor, type PageMarks } from '../page-marks.ts'
+import { inputTime } from '../../parts/time-range.tsx'
+import { readable, type Scope } from '../variables/variables.ts'
+import { Button } from '../../parts/elements.tsx'
+
+type Props = Readonly<{
+  placed: Placed
+  shown: Shown
+  scope: Scope
+  scrapeMs: number
+  /** Width of all 24 columns. */
+  pageWidthPx: number
+  zoom: PanelProps['zoom']
+  marks: PageMarks
+  annotations: readonly AnnotationMarks[]
+  time: string
+  /** Shows only this panel, or all panels again. */
+  view: (key: string) => void
+  isAlone: boolean
+}>
+
+const nothing: PanelAnswer = { asks: [], frames: [], items: [], problems: [], isCut: false }
+
+export function Panel({ placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, isAlone }: Props) {
+  const { panel, place, key } = placed
+  const scope = { ...page, ...placed.scope }
+  const { place: element, isInView } = useInView()
+  const wasSeen = useRef(false)
+  wasSeen.current ||= isInView
+  const widthPx = Math.max(100, Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24)
+  const { answer, isLoading } = usePanelAnswer({ panel, shown, widthPx, scrapeMs, scope }, isInView)
+  const Body = useBody(panel.kind, wasSeen.current)
+  const own = timeOfPanel(panel, shown, scope)
+  const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
+  const found = asksNothing(panel.kind) ? nothing : answer
+  const happened = marksFor(marks, found?.asks ?? [], panel.kind)
+  const allMarks = useMarksOfPanel(annotations, panel.id, happened.marks)
+  const [x, y, width, height] = place
+  const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
+  return (
+    <section
+      ref={element}
+      class={`tile ${isInView ? '' : 'away'} ${panel.isTransparent ? 'bare' : ''} ${isAlone ? 'alone' : ''} kind-${panel.kind}`}
+      style={style}
+      aria-label={title || undefined}
+      aria-busy={isLoading}
+    >
+      <header>
+        <h3 title={title}>{title}</h3>
+        {panel.description !== '' && <Hint text={readable(panel.description, scope)} />}
+        {(panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs && (
+          <span class="quiet small">since {clockText(own.startMs)}</span>
+        )}
+        {happened.count > 0 && <span class="quiet small">{happened.count} restarts, versions and alerts</span>}
+        <Menu
+          title={title}
+          answer={found}
+          panel={placed}
+          scope={scope}
+          shown={own}
+          time={time}
+          view={() => view(isAlone ? '' : key)}
+          isAlone={isAlone}
+        />
+      </header>
+      {panel.missing !== '' && <p class={panel.kind === 'none' ? 'nothing' : 'remark'}>{panel.missing}</p>}
+      {found?.problems.map((text) => (
+        <p key={text} class="problem" role="alert">
+          {text}
+        </p>
+      ))}
+      {found?.isCut === true && <p class="remark">The first 1,000 series are shown.</p>}
+      {panel.kind === 'none' ? null : found === null || Body === null ? (
+        <p class="quiet late">{wasSeen.current ? 'Loading …' : ''}</p>
+      ) : !asksNothing(panel.kind) && isEmpty(found) ? (
+        found.problems.length === 0 &&
+        (panel.queries.length === 0 ? (
+          <p class="nothing">It has no query.</p>
+        ) : panel.field.noValue !== undefined ? (
+          <p class="nothing">{panel.field.noValue}</p>
+        ) : (
+          <WhyEmpty answer={found} shown={own} />
+        ))
+      ) : panel.kind === 'graph' && hasNoNumbers(found) ? (
+        <p class="nothing">
+          <b>No numbers.</b> All values are NaN, for example because there were no observations in this time.
+        </p>
+      ) : (
+        <Body panel={panel} answer={found} shown={own} scope={scope} zoom={zoom} marks={allMarks} time={time} />
+      )}
+    </section>
+  )
+}
+
+/** On narrower pages, panels are placed one below the other. */
+export const narrowPx = 640
+
+function Hint({ text }: { text: string }) {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <span class="about">
+      <Button
+        class="plain"
+        aria-label="About this panel"
+        aria-expanded={isOpen}
+        onClick={() => setOpen(!isOpen)}
+        onBlur={() => setOpen(false)}
+      >
+        i
+      </Button>
+      {isOpen && <span role="note">{text.slice(0, 2000)}</span>}
+    </span>
+  )
+}
+
+type MenuProps = Readonly<{
+  title: string
+  answer: PanelAnswer | null
+  panel: Placed
+  scope: Scope
+  shown: Shown
+  time: string
+  view: () => void
+  isAlone: boolean
+}>
+
+function Menu({ title, answer, panel: { panel }, scope, shown, time, view, isAlone }: MenuProps) {
+  const [isOpen, setOpen] = useState(false)
+  const place = useAway<HTMLSpanElement>(isOpen, () => setOpen(false))
+  const exprs = [...new Set((answer?.asks ?? []).map(({ expr }) => expr.trim()))]
+  return (
+    <span ref={place} class="menu">
+      <Button class="plain" aria-expanded={isOpen} aria-label={`Menu of ${title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
+        ⋮
+      </Button>
+      {isOpen && (
+        <span class="choices">
+          {exprs.length > 0 && (
+            <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
+          )}
+          <Button onClick={() => (setOpen(false), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>
+          {panel.links.map((link, i) => {
+            const found = followed(link, scope, time)
+            return found === null ? null : (
+              <a key={i} href={found.href} {...(found.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })}>
+                {readable(found.title, scope)}
+              </a>
+            )
+          })}
+        </span>
+      )}
+    </span>
+  )
+}
+
+/** The time range of the panel, in the form that /query has in its address. */
+function whenText({ startMs, endMs, isRelative }: Shown): string {
+  const range = `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`
+  return new URLSearchParams([
+    ['g0.range_input', range],
+    ...(isRelative ? [] : [['g0.end_input', inputTime(endMs)] as [string, string]]),
+  ]).toString()
+}

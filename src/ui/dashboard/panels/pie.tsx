@@ -1,0 +1,51 @@
+// Draws the shares of a whole, with a list of values and percentages.
+import { visible } from '../colors.ts'
+import { shownValue, singlesOf } from '../fields.ts'
+import type { PanelProps } from './props.ts'
+import { usePageColors } from '../theme-colors.ts'
+
+export default function PiePanel({ panel, answer }: PanelProps) {
+  const colors = usePageColors()
+  const { singles, count } = singlesOf(panel, answer.frames)
+  const slices = singles.flatMap(({ name, value, item }, i) => {
+    if (typeof value !== 'number' || !(value > 0)) return []
+    const look = { colorMode: 'palette-classic', ...item.look }
+    const { text, color } = shownValue(value, look, { min: 0, max: 100 }, i, colors.theme, 3)
+    return [{ name, value, text, color: visible(color, colors.theme, 3) || colors.main }]
+  })
+  const total = slices.reduce((sum, { value }) => sum + value, 0)
+  let from = 0
+  return (
+    <div class="pie">
+      <svg viewBox="-50 -50 100 100" aria-hidden="true">
+        {slices.map(({ value, color }, i) => {
+          const start = from
+          from += value / total
+          return <path key={i} d={slice(start, from, panel.options.isDonut === true ? 28 : 0)} fill={color} fill-rule="evenodd" />
+        })}
+      </svg>
+      <ul tabIndex={0} aria-label="Shares">
+        {slices.map(({ name, value, text, color }, i) => (
+          <li key={i}>
+            <i style={{ background: color }} /> <span class="text">{name.slice(0, 200)}</span> <b>{text}</b>{' '}
+            <span class="quiet">{Math.round((value / total) * 1000) / 10} %</span>
+          </li>
+        ))}
+        {count > singles.length && <li class="quiet">{count - singles.length} more</li>}
+      </ul>
+    </div>
+  )
+}
+
+function slice(from: number, to: number, inner: number): string {
+  const at = (share: number, radius: number): string => {
+    const angle = share * 2 * Math.PI
+    return `${(radius * Math.sin(angle)).toFixed(2)} ${(-radius * Math.cos(angle)).toFixed(2)}`
+  }
+  const radius = 48
+  // An arc cannot draw a full circle, because its ends would be the same point
+  const end = to - from > 0.9999 ? from + 0.9999 : to
+  const isLarge = end - from > 0.5 ? 1 : 0
+  const outer = `${at(from, radius)} A ${radius} ${radius} 0 ${isLarge} 1 ${at(end, radius)}`
+  return inner === 0 ? `M 0 0 L ${outer} Z` : `M ${outer} L ${at(end, inner)} A ${inner} ${inner} 0 ${isLarge} 0 ${at(from, inner)} Z`
+}

@@ -1,0 +1,160 @@
+// Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest value.
+import { useMemo, useState } from 'preact/hooks'
+import { inkOn } from '../colors.ts'
+import { itemsOf, rangeOf, shownValue, type Item } from '../fields.ts'
+import type { Frame } from '../frames.ts'
+import { followed, type Row } from '../links.ts'
+import type { PanelProps } from './props.ts'
+import { reduced, type Cell } from '../reduce.ts'
+import { orderOf, transformations } from '../transformations/tables.ts'
+import { usePageColors } from '../theme-colors.ts'
+import { Button, Choice } from '../../parts/elements.tsx'
+
+const rowsStep = 100
+
+function asTables(frames: readonly Frame[]): readonly Frame[] {
+  const isSeries = ({ fields }: Frame): boolean =>
+    fields.length === 2 && fields[0]!.kind === 'time' && Object.keys(fields[1]!.labels).length > 0
+  if (!frames.every(isSeries)) return frames
+  const newest = frames.map((frame) => ({
+    ...frame,
+    fields: frame.fields.map((field) => ({
+      ...field,
+      values: [field.kind === 'time' ? (field.values.at(-1) ?? null) : reduced(field.values, 'lastNotNull')],
+      ...(field.kind === 'number' && { legend: '' }),
+    })),
+  }))
+  return transformations['labelsToFields']!(newest, {})
+}
+
+export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
+  const tables = useMemo(() => asTables(answer.frames), [answer])
+  const [chosen, choose] = useState(0)
+  const table = tables[Math.min(chosen, tables.length - 1)]
+  const items = useMemo(() => (table === undefined ? [] : itemsOf(panel, [table]).filter(({ look }) => look.isHidden !== true)), [table])
+  const { sortBy, footer, hidesHeader = false } = panel.options
+  const [sort, setSort] = useState(sortBy ?? { name: '', isDescending: false })
+  const [rows, setRows] = useState(rowsStep)
+  const colors = usePageColors()
+  const by = sort.name.startsWith('#')
+    ? items[Number(sort.name.slice(1))]
+    : items.find(({ name, field }) => name === sort.name || field.name === sort.name)
+  const count = items[0]?.field.values.length ?? 0
+  const order = useMemo(
+    () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),
+    [by, sort, count],
+  )
+  const ranges = useMemo(() => new Map(items.map((item) => [item, rangeOf(item.look, [item.field])])), [items])
+  const cellOf = (item: Item, value: Cell) =>
+    shownValue(value, { ...item.look, noValue: item.look.noValue ?? '' }, ranges.get(item)!, item.index, colors.theme, 4.5, item.field.kind)
+  const rowOf = (at: number, item: Item): Row => ({
+    value: String(item.field.values[at] ?? ''),
+    cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
+    labels: item.field.labels,
+  })
+  return (
+    <>
+      {tables.length > 1 && (
+        <Choice
+          aria-label="Table"
+          value={String(chosen)}
+          choose={(i) => choose(Number(i))}
+          options={tables.map(({ ref, fields }, i) => {
+            const named = fields.find(({ legend }) => legend !== '')
+            return [String(i), named?.legend.slice(0, 100) ?? (ref || `Table ${i + 1}`)]
+          })}
+        />
+      )}
+      <div class="table-of" tabIndex={0} role="group" aria-label={panel.title || 'Table'}>
+        <table>
+          {!hidesHeader && (
+            <thead>
+              <tr>
+                {items.map((item, i) => (
+                  <th
+                    key={i}
+                    scope="col"
+                    class={classOf(item)}
+                    {...(by === item && { 'aria-sort': sort.isDescending ? 'descending' : 'ascending' })}
+                  >
+                    <Button
+                      onClick={() =>
+                        setSort({ name: item.name, isDescending: by === item ? !sort.isDescending : item.field.kind === 'number' })
+                      }
+                    >
+                      {item.name.slice(0, 200)}
+                      {by === item && (sort.isDescending ? ' ▾' : ' ▴')}
+                    </Button>
+                  </th>
+                ))}
+              </tr>
+            </thead>
+          )}
+          <tbody>
+            {order.slice(0, rows).map((at) => (
+              <tr key={at}>
+                {items.map((item, i) => {
+                  const value = item.field.values[at] ?? null
+                  const { text, color } = cellOf(item, value)
+                  const { cell = 'auto', links = [] } = item.look
+                  const isFilled = cell.startsWith('color-background') && color !== ''
+                  const link = links[0] === undefined ? null : followed(links[0], scope, time, rowOf(at, item))
+                  const style = isFilled
+                    ? { background: color, color: inkOn(color) }
+                    : cell === 'color-text' && color !== ''
+                      ? { color }
+                      : {}
+                  return (
+                    <td key={i} class={classOf(item)} style={style}>
+                      {cell.includes('gauge') && typeof value === 'number' && (
+                        <Gauge
+                          share={(value - ranges.get(item)!.min) / (ranges.get(item)!.max - ranges.get(item)!.min || 1)}
+                          color={color}
+                        />
+                      )}
+                      {link === null ? (
+                        text.slice(0, 500)
+                      ) : (
+                        <a
+                          href={link.href}
+                          title={link.title}
+                          {...(link.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })}
+                          {...(isFilled && { style: { color: 'inherit' } })}
+                        >
+                          {text.slice(0, 500)}
+                        </a>
+                      )}
+                    </td>
+                  )
+                })}
+              </tr>
+            ))}
+          </tbody>
+          {footer !== undefined && (
+            <tfoot>
+              <tr>
+                {items.map((item, i) => (
+                  <td key={i} class={classOf(item)}>
+                    {item.field.kind === 'number' && (footer.fields.length === 0 || footer.fields.includes(item.name))
+                      ? cellOf(item, reduced(item.field.values, footer.reducer)).text
+                      : ''}
+                  </td>
+                ))}
+              </tr>
+            </tfoot>
+          )}
+        </table>
+        {count > rows && <Button onClick={() => setRows(rows + 5 * rowsStep)}>{count - rows} more</Button>}
+      </div>
+    </>
+  )
+}
+
+const classOf = ({ field, look }: Item): string =>
+  look.align === 'right' || look.align === 'center' || look.align === 'left' ? look.align : field.kind === 'number' ? 'right' : ''
+
+const Gauge = ({ share, color }: { share: number; color: string }) => (
+  <span class="track">
+    <i style={{ width: `${Math.max(0, Math.min(1, share)) * 100}%`, background: color || 'var(--main)' }} />
+  </span>
+)

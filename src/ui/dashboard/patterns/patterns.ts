@@ -1,0 +1,84 @@
+// Regular expressions in a dashboard's file must not block the page. A pattern that may take long runs in a worker, which is stopped after a second. The first call then returns
+// no result. `settlePatterns` waits for the worker, and the next call has the result.
+import { outcomeOf, type Job, type Outcome } from './outcome.ts'
+
+/** Found parts of a text; a pattern with the flag `g` may find several. */
+export type Finds = Outcome['finds']
+
+const compiled = new Map<string, RegExp | null>()
+/** Results by pattern and text. */
+const outcomes = new Map<string, Outcome>()
+const wanted = new Map<string, Job>()
+const nothing: Outcome = { finds: [], replaced: null }
+
+/** Compiles a pattern: `/a part/i` with slashes, or any other text as the whole pattern. Null if it is invalid. */
+export function compile(pattern: string): RegExp | null {
+  let found = compiled.get(pattern)
+  if (found === undefined) {
+    const between = /^\/(.*)\/([a-z]*)$/s.exec(pattern)
+    try {
+      found = between === null ? new RegExp(pattern) : new RegExp(between[1]!, between[2]!.replace(/[^gimsu]/g, ''))
+    } catch {
+      found = null
+    }
+    compiled.set(pattern, found)
+  }
+  return found
+}
+
+function run(pattern: string, text: string, replacement: string | null): Outcome {
+  const regex = compile(pattern)
+  if (regex === null) return nothing
+  const job = { source: regex.source, flags: regex.flags, text, replacement }
+  if (isQuick(regex.source, text.length)) return outcomeOf(job)
+  const key = `${pattern}\0${text}\0${replacement ?? ''}`
+  const known = outcomes.get(key)
+  if (known === undefined) wanted.set(key, job)
+  return known ?? nothing
+}
+
+export const tests = (pattern: string, text: string): boolean => run(pattern, text, null).finds.length > 0
+export const findsOf = (pattern: string, text: string): Finds => run(pattern, text, null).finds
+/** Returns the text itself while the result is unknown, or if nothing is found. */
+export const replacedBy = (pattern: string, text: string, replacement: string): string => run(pattern, text, replacement).replaced ?? text
+
+/** Waits for patterns that are running in the worker. @returns whether there were any. */
+export async function settlePatterns(): Promise<boolean> {
+  if (wanted.size === 0) return false
+  const jobs = [...wanted]
+  wanted.clear()
+  const { runAll } = await import('./worker.ts')
+  const found = await runAll(jobs.map(([, job]) => job))
+  for (const [i, [key]] of jobs.entries()) outcomes.set(key, found[i] ?? nothing)
+  return true
+}
+
+/** Number of steps that a browser can take without a noticeable delay, even a thousand times. */
+const stepsMax = 100_000
+
+/**
+ * Whether a pattern is certainly fast. If a repeated group has a repetition or an alternative in it, the time may double with each letter. Several unlimited repetitions in a
+ * row take a power of the length.
+ */
+export function isQuick(source: string, length: number): boolean {
+  const bare = source
+    .replace(/\\./gs, 'x')
+    .replace(/\[[^\]]*\]/g, 'x')
+    .replace(/\(\?(?:[:=!]|<[=!]|<\w+>)/g, '(')
+  if (/\{\d{2,}/.test(bare)) return false
+  const repeated = /^(?:[*+]|\{\d+,\d*\})/
+  const groups: boolean[] = []
+  let repeats = 0
+  for (let at = 0; at < bare.length; at++) {
+    const sign = bare[at]!
+    const isRepeated = repeated.test(bare.slice(at + 1, at + 6))
+    if (sign === '(') groups.push(false)
+    else if (sign === ')') {
+      const isBusy = groups.pop() === true
+      if (isRepeated && isBusy) return false
+      if (isBusy && groups.length > 0) groups[groups.length - 1] = true
+    } else if ('*+?|{'.includes(sign) && groups.length > 0) groups[groups.length - 1] = true
+    if (isRepeated) repeats++
+  }
+  return length ** (repeats + 1) <= stepsMax
+}

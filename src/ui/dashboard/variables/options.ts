@@ -1,0 +1,105 @@
+// Finds the options of a variable: the request to the API, and the parts of its answer that match a pattern.
+import type { VariableData } from '../../../../protocols/http/dashboards.ts'
+import type { Finds } from '../patterns/patterns.ts'
+import type { Option } from './variables.ts'
+
+export type Question = Readonly<{ path: string; parameters: Readonly<Record<string, string>>; read: (data: unknown) => readonly string[] }>
+
+type Labels = Readonly<Record<string, string>>
+type Vector = Readonly<{ result: readonly Readonly<{ metric: Labels; value?: readonly [number, string] }>[] | readonly [number, string] }>
+
+const texts = (data: unknown): readonly string[] => data as readonly string[]
+
+/** @param query text with all variables replaced. Null if no request is needed. */
+export function questionOf(query: string, startMs: number, endMs: number): Question | null {
+  const text = query.trim()
+  if (text === '') return null
+  const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
+  const values = /^label_values\((?:(.+),\s*)?([a-zA-Z_$][\w]*)\s*\)$/s.exec(text)
+  if (values !== null) {
+    const selector = values[1]?.trim() ?? ''
+    return {
+      path: `api/v1/label/${values[2]!}/values`,
+      parameters: { ...range, ...(!['', '{}'].includes(selector) && { 'match[]': selector }) },
+      read: texts,
+    }
+  }
+  const names = /^label_names\((.*)\)$/s.exec(text)
+  if (names !== null)
+    return { path: 'api/v1/labels', parameters: { ...range, ...(names[1]!.trim() !== '' && { 'match[]': names[1]! }) }, read: texts }
+  const metrics = /^metrics\((.*)\)$/s.exec(text)
+  if (metrics !== null) {
+    const selector = `{__name__=~${JSON.stringify(`.*(?:${metrics[1]!}).*`)}}`
+    return { path: 'api/v1/label/__name__/values', parameters: { ...range, 'match[]': selector }, read: texts }
+  }
+  const result = /^query_result\((.*)\)$/s.exec(text)
+  if (result !== null) return { path: 'api/v1/query', parameters: { query: result[1]!, time: range.end }, read: readResult }
+  return { path: 'api/v1/series', parameters: { ...range, 'match[]': text }, read: (data) => (data as readonly Labels[]).map(seriesOf) }
+}
+
+function seriesOf(labels: Labels): string {
+  const { __name__: name = '', ...rest } = labels
+  return `${name}{${Object.entries(rest).map(([label, value]) => `${label}="${value}"`).join(',')}}` // prettier-ignore
+}
+
+/** Returns a line for each series: labels, value, and time in ms. Patterns of dashboards extract parts of it. */
+function readResult(data: unknown): readonly string[] {
+  const { result } = data as Vector
+  const line = (labels: string, [seconds, value]: readonly [number, string]): string => `${labels} ${value} ${Math.round(seconds * 1000)}`
+  if (typeof result[0] === 'number') return [line('', result as readonly [number, string]).trim()]
+  return (result as Exclude<Vector['result'], readonly [number, string]>).map(({ metric, value }) =>
+    line(seriesOf(metric), value ?? [0, '']),
+  )
+}
+
+/** A pattern between slashes may match a part of the text; any other pattern must match all of it. */
+export const wholePattern = (pattern: string): string => (/^\/.*\/[a-z]*$/s.test(pattern) ? pattern : `/^(?:${pattern})$/`)
+
+/** The groups `value` and `text` of a match become value and text of an option. Without them, the first group is the option. */
+function optionsIn(finds: Finds, text: string): readonly Option[] {
+  if (finds.length === 0) return []
+  const value = finds.find(({ groups }) => groups['value'] !== undefined)?.groups['value']
+  const shown = finds.find(({ groups }) => groups['text'] !== undefined)?.groups['text']
+  if (value !== undefined || shown !== undefined) return [{ value: (value ?? shown)!, text: (shown ?? value)! }]
+  const withGroup = finds.filter(({ parts }) => parts.length > 1)
+  if (withGroup.length === 0) return [{ text, value: text }]
+  return withGroup.map(({ parts: [, first = ''] }) => ({ text: first, value: first }))
+}
+
+/** @param finds matches of the pattern in each answer; null if there is no pattern. */
+export function optionsOf(answers: readonly string[], finds: readonly Finds[] | null, sort: VariableData['sort']): readonly Option[] {
+  const all =
+    finds === null ? answers.map((text) => ({ text, value: text })) : answers.flatMap((text, i) => optionsIn(finds[i] ?? [], text))
+  const unique = [...new Map(all.map((one) => [one.value, one])).values()]
+  return sorted(unique, sort)
+}
+
+const numberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
+
+function sorted(options: readonly Option[], sort: number): readonly Option[] {
+  if (sort === 0) return options
+  const kind = Math.ceil(sort / 2)
+  const compare = (a: string, b: string): number => {
+    if (kind === 2) return numberIn(a) - numberIn(b)
+    if (kind === 3) return a.toLowerCase() < b.toLowerCase() ? -1 : Number(a.toLowerCase() > b.toLowerCase())
+    if (kind === 4) return a.localeCompare(b, 'en', { numeric: true })
+    return a < b ? -1 : Number(a > b)
+  }
+  const up = options.toSorted((a, b) => compare(a.text, b.text))
+  return sort % 2 === 0 ? up.toReversed() : up
+}
+
+/**
+ * Values of variables that follow from labels, for links from an alert. Each variable whose options are values of one of these labels gets that value.
+ * @returns names and values for the address.
+ */
+export function valuesForLabels(
+  variables: readonly VariableData[],
+  labels: Readonly<Record<string, string>>,
+): readonly (readonly [name: string, value: string])[] {
+  return variables.flatMap(({ name, kind, query }) => {
+    const asked = kind === 'query' ? /^label_values\((?:.+,)?\s*(\w+)\s*\)$/s.exec(query.trim())?.[1] : undefined
+    const value = labels[asked ?? name]
+    return value === undefined ? [] : [[name, value] as const]
+  })
+}

@@ -1,0 +1,65 @@
+// Alertmanager peers with their stores on a simulated network, each with a wall clock and a disk of its own.
+import { openPeer, type GossipPeer } from '../../../cluster/gossip/peer.ts'
+import { defaultGossipOptions, type GossipOptions } from '../../../cluster/gossip/options.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import type { NotificationStore } from '../../../src/alerting/notification-log.ts'
+import type { SilenceStore } from '../../../src/alerting/silences.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { simulatedWire, type SimulatedWire } from '../../../src/ports/simulated/sockets.ts'
+import { openNotifications, openSilences } from './shared-state.ts'
+
+export const gossipPort = 9094
+
+export type SimulatedPeer = Readonly<{
+  host: string
+  peer: GossipPeer
+  silences: SilenceStore
+  log: NotificationStore
+  metrics: MetricsRegistry
+}>
+
+export class GossipWorld {
+  readonly clock = simulatedClock(Date.parse('2026-01-01T00:00:00Z'))
+  readonly wire: SimulatedWire
+  #seed: number
+
+  constructor(seed = 1) {
+    this.#seed = seed * 1000
+    this.wire = simulatedWire(this.clock, seededRng(seed))
+    this.wire.faults.delayMs = [0.2, 2]
+  }
+
+  /** A peer on the machine with this address. */
+  async start(
+    host: string,
+    others: readonly string[],
+    options: Partial<GossipOptions> = {},
+    clock: Clock = this.clock,
+  ): Promise<SimulatedPeer> {
+    const random = simulatedRandom(++this.#seed)
+    const metrics = new MetricsRegistry()
+    const silences = openSilences(clock, { random })
+    const log = openNotifications(clock)
+    const peers = others.map((other) => `${other}:${gossipPort}`)
+    const opening = openPeer(
+      { ...defaultGossipOptions, peers, ...options },
+      { sockets: this.wire.sockets(host), clock, random, logger: silentLogger, metrics, states: [silences, log] },
+    )
+    return { host, peer: await opening, silences, log, metrics }
+  }
+
+  /** What each sees, by address. */
+  seen(...peers: readonly SimulatedPeer[]): string[] {
+    return peers.map(({ peer }) =>
+      peer
+        .members()
+        .map(({ address }) => address.replace(`:${gossipPort}`, ''))
+        .sort((a, b) => (a < b ? -1 : 1))
+        .join(' '),
+    )
+  }
+}

@@ -1,0 +1,75 @@
+// A bucket that all nodes of a simulated hive share: a directory on a disk that outlives them.
+import { startHistory } from '../../../actors/history/worker.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { parseServeFlags } from '../../../src/config/serve-flags.ts'
+import { labelsFromObject } from '../../../src/model/labels.ts'
+import { quickCopy, simulatedCompute } from '../../../src/ports/simulated/compute.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { openHistory } from '../../../src/server/history/open.ts'
+import { settingsOf } from '../../../src/server/prometheus/settings.ts'
+import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
+
+const place = '/bucket'
+const argv = [`--objstore.config=type: FILESYSTEM\nconfig: { directory: ${place} }`, '--history.compact=on', '--storage.tsdb.path=/data']
+const unused = () => {
+  throw new Error('a bucket in a directory needs no network')
+}
+
+export class HiveBucket {
+  disk = simulatedDisk(seededRng(7))
+  isAway = false
+  /** Called before a file is written, with the name of the node. */
+  onWrite = () => {}
+
+  constructor(flags = []) {
+    this.settings = settingsOf(parseServeFlags([...argv, ...flags], { program: 'promhive', version: 'simulated' }))
+    this.disk.makeDirectory(place)
+  }
+
+  get bucket() {
+    return new DirectoryBucket(this.disk, place)
+  }
+
+  /** For HiveWorldOptions. */
+  open = async ({ machine, logger, storage, member, membership }) => {
+    const disk = this.#seenBy(machine, String(membership.number))
+    const { clock } = machine
+    const ports = { clock, disk, http: { client: unused }, keys: {}, environment: {} }
+    const inline = (port, setup) => startHistory(port, setup, ports)
+    const history = await openHistory(
+      this.settings,
+      labelsFromObject({ cluster: 'eu' }),
+      storage,
+      {
+        compute: simulatedCompute(1, quickCopy),
+        disk,
+        clock,
+        logger,
+        metrics: new MetricsRegistry(),
+        entry: { inline },
+        listEveryMs: 30_000,
+      },
+      { hive: { membership }, storage: member },
+    )
+    return history.queries
+  }
+
+  /** A disk with the files of a machine, and the bucket in a directory of it. */
+  #seenBy(machine, node) {
+    const bucket = () => {
+      if (machine.isDead) throw new Error('simulated: the machine has stopped')
+      if (this.isAway) throw new PromhiveError('UNAVAILABLE', 'the bucket is away')
+      return this.disk
+    }
+    const member =
+      (_, name) =>
+      (path, ...more) => {
+        if (!path.startsWith(place)) return machine.disk[name](path, ...more)
+        if (name === 'open' && more[0] !== 'read') this.onWrite(node)
+        return bucket()[name](path, ...more)
+      }
+    return new Proxy({}, { get: member })
+  }
+}

@@ -1,0 +1,139 @@
+// Runs a promqltest script on a real storage. Each query must give the result, warnings and error that it gives on samples in memory, which
+// test/conformance/promql.test.ts compares with the script's expectations.
+import { ActiveQueries } from '../../../actors/query/active-queries.ts'
+import { QueryLog } from '../../../actors/query/query-log.ts'
+import { QueryService } from '../../../actors/query/query-service.ts'
+import { Cancel } from '../../../src/base/cancel.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { compareText } from '../../../src/model/labels.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { Budget, plan, runQuery } from '../../../src/promql/engine.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
+import { load, type RunnerOptions } from '../../../src/promql/promqltest/runner.ts'
+import { parseScript, type EvalCommand } from '../../../src/promql/promqltest/script.ts'
+import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
+import type { Storage } from '../../../src/server/storage/storage.ts'
+import { numbersDifference, numbersOf, seriesKey } from '../query-responses.ts'
+import { encodeQueryValue } from './query-results.ts'
+
+/** A storage that has the samples. `run` advances its virtual clock until a promise settles. */
+export type Loaded = Readonly<{ storage: Storage; clock: Clock; run: <T>(promise: Promise<T>) => Promise<T>; end: () => unknown }>
+export type Write = (storage: Storage) => Promise<void>
+
+/** Keeps the samples as the script gives them: when they are read, histograms have other hints. */
+class RecordingStorage extends MemoryStorage {
+  readonly series = new Map()
+  override append(labels, timeMs, value, histogram = null, startTimeMs = 0) {
+    super.append(labels, timeMs, value, histogram, startTimeMs)
+    const key = JSON.stringify(labels)
+    if (!this.series.has(key)) this.series.set(key, { labels, samples: new Map() })
+    this.series.get(key).samples.set(timeMs, { timeMs, value, histogram, startTimeMs })
+  }
+
+  readonly write: Write = async ({ appender }) => {
+    const floats = new SampleColumns()
+    const handles = []
+    const startTimes = []
+    const histograms = []
+    for (const { labels, samples } of this.series.values()) {
+      const handle = appender.open(labels)
+      for (const { timeMs, value, histogram, startTimeMs } of [...samples.values()].sort((a, b) => a.timeMs - b.timeMs)) {
+        if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
+        else {
+          floats.push(timeMs, value, null, 0)
+          handles.push(handle)
+          startTimes.push(startTimeMs)
+        }
+      }
+    }
+    const { length, times, values } = floats
+    const columns = { handles: Uint32Array.from(handles), startTimes: Float64Array.from(startTimes) }
+    const { appended, firstError } = await appender.append({ length, times, values, timeMs: 0, histograms, ...columns })
+    if (appended !== length + histograms.length) throw new Error(`samples were refused: ${firstError}`)
+  }
+}
+
+/** @param open makes a new storage and calls `write`. @returns the number of queries, and the differences. */
+export async function runStored(text: string, options: RunnerOptions, open: (write: Write) => Promise<Loaded>) {
+  const promql = { ...allFeatures, delayedNameRemoval: options.delayedNameRemoval, useStartTimestamps: true, typeAndUnitLabels: false }
+  const failures: string[] = []
+  let queries = 0
+  let memory = new RecordingStorage()
+  let stored = null
+  for (const command of parseScript(text).commands) {
+    if (command.kind !== 'eval') {
+      // Each load begins at time 0, which is too old for a storage that has newer samples
+      await stored?.end()
+      stored = null
+      if (command.kind === 'clear') memory = new RecordingStorage()
+      else load(command, memory)
+      continue
+    }
+    if (stored === null) {
+      const loaded = await open(memory.write)
+      stored = { ...loaded, service: queryService(loaded, options, promql) }
+    }
+    const isOrdered = command.expects.has('ordered')
+    const wanted = await outcome(isOrdered, () => inMemory(command, memory, options, promql))
+    const got = await outcome(isOrdered, () => stored.run(inStorage(command, stored.service)))
+    const problem = numbersDifference(wanted, got)
+    if (problem !== null) failures.push(`line ${command.line}: ${command.expr}: ${problem}`)
+    queries++
+  }
+  await stored?.end()
+  return { queries, failures }
+}
+
+async function outcome(isOrdered: boolean, query) {
+  try {
+    const { data, warnings, infos } = await query()
+    const parsed = JSON.parse(Buffer.concat(data).toString())
+    const numbers = numbersOf({ status: 'success', data: parsed }).set('annotations', [...warnings, ...infos].sort(compareText))
+    return isOrdered
+      ? numbers.set(
+          'order',
+          parsed.result.map(({ metric }) => seriesKey(metric)),
+        )
+      : numbers
+  } catch (thrown) {
+    return new Map([['error', [thrown.code === 'PROMQL_PARSE' ? thrown.code : thrown.message]]])
+  }
+}
+
+function inMemory({ expr: text, isRange, startMs, endMs, stepMs }: EvalCommand, memory, options, features) {
+  const { expr } = parseExpr(text, allFeatures)
+  if (expr === null) throw Object.assign(new Error(text), { code: 'PROMQL_PARSE' })
+  const range = isRange ? { startMs, endMs, stepMs } : { startMs, endMs: startMs, stepMs: 0 }
+  const { value, annotations } = runQuery(plan(expr, { ...options, ...range, features }), memory, new Budget(options))
+  return { data: [encodeQueryValue(value)], ...annotations.print(text) }
+}
+
+function inStorage({ expr: query, isRange, startMs, endMs, stepMs }: EvalCommand, service: QueryService) {
+  const input = { query, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null, origin: {} }
+  if (isRange) return service.range({ ...input, startMs, endMs, stepMs, asColumns: false }, new Cancel())
+  return service.instant({ ...input, timeMs: startMs }, new Cancel())
+}
+
+function queryService({ storage: { workers, holders }, clock }: Loaded, options: RunnerOptions, promql) {
+  const shared = { clock, logger: silentLogger, metrics: new MetricsRegistry() }
+  const disk = simulatedDisk(seededRng(1))
+  disk.makeDirectory('/queries')
+  return new QueryService({
+    ...shared,
+    workers,
+    holders,
+    log: new QueryLog({ ...shared, open: () => null }),
+    active: new ActiveQueries('/queries', 1, { ...shared, disk }),
+    promql,
+    timeoutMs: 120_000,
+    concurrencyMax: 1,
+    samplesMax: options.samplesMax,
+    lookbackMs: options.lookbackMs,
+    evaluationIntervalMs: () => options.defaultSubqueryStepMs,
+    costLimits: () => null,
+  })
+}
