@@ -1,8 +1,8 @@
 // For programs that cannot be scraped: sends the metrics of a registry to a Pushgateway, or to a Prometheus by remote write.
+import snappy from 'snappyjs'
 import { messageOf } from '../base/errors.ts'
 import { labelsFrom } from '../model/labels.ts'
 import type { MetricType } from '../model/metadata.ts'
-import { encodeSnappy } from '../../protocols/remote/snappy.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { MetricRegistry } from '../client/registry.ts'
 
@@ -119,7 +119,7 @@ export class RemoteWriter {
       for (let i = 0; i < pairs.length; i += 2) own.set(pairs[i]!, pairs[i + 1]!)
       return { labels: labelsFrom(own), family: family.name, value, timeMs: timeMs === 0 ? nowMs : timeMs }
     })
-    const body = encodeSnappy(encodeWriteV1(series, metadata))
+    const body = snappy.compress(encodeWriteV1(series, metadata))
     const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Write-Version': '0.1.0' }
     for (let tried = 0; ; tried++) {
       try {

@@ -250,7 +250,9 @@ describe.skipIf(process.env['LONG'] !== '1' || missing !== '')(`the package${mis
         [...(manager === 'npm' ? byNpm : byPnpm), source],
         env,
       )
-      expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.'))).toEqual(['promhive'])
+      const packages = readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.'))
+      // npm reads the dependencies of a git address from the repository's package.json
+      if (from === 'a file') expect(packages).toEqual(['promhive'])
 
       const port = await freePort()
       const flags = [`--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`]

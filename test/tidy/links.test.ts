@@ -41,15 +41,14 @@ it('paths of the code in ARCHITECTURE.md exist', () => {
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 
-it('every package that the program is bundled with has its line in ARCHITECTURE.md, and none has to be installed to run it', () => {
-  const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, object>
-  expect(dependencies).toBeUndefined()
+it('the dependencies in package.json are the packages that the program imports, and each has its line in ARCHITECTURE.md', () => {
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, object>
   const section = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').split('## Dependencies')[1]!.split('\n## ')[0]!
-  const rows = Array.from(section.matchAll(/^\| `([^`]+)` \|/gm), ([, name]) => name!)
-  const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\/(?!ui\/|cli\/build\/)/.test(path))
+  const rows = Array.from(section.matchAll(/^\| (`[^|]+`) \|/gm), ([, names]) => names!.replaceAll('`', '').split(', ')).flat()
+  const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\/(?!cli\/build\/)/.test(path))
   const imported = program.flatMap(({ text }) =>
-    Array.from(text.matchAll(/^(?:import|export|\}) .*?from '((?:@[\w-]+\/)?[a-z][\w-]*)(?:\/[^']*)?'$/gm), ([, name]) => name!),
+    Array.from(text.matchAll(/^(?:import|export|\}) .*?from '((?:@[\w-]+\/)?[a-z][\w-]*)(?:\/[^']*)?'/gm), ([, name]) => name!),
   )
-  expect(new Set(rows)).toEqual(new Set(imported))
-  expect(Object.keys(devDependencies!)).toEqual(expect.arrayContaining(rows))
+  expect(new Set(Object.keys(dependencies!))).toEqual(new Set(imported))
+  expect(new Set(rows)).toEqual(new Set(Object.keys(dependencies!)))
 })

@@ -1,6 +1,6 @@
 // A client that writes numbered samples by remote write, and repeats each until a node accepts it. Remembers which samples were acknowledged.
+import snappy from 'snappyjs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
 import { encodeWriteV1 } from '../../../protocols/remote/write-encode.ts'
 
 /** `value` is the number of the sample. `ackedMs` is Infinity until a node, named in `by`, has accepted it. */
@@ -78,7 +78,7 @@ export class Client {
       value,
       timeMs,
     }))
-    return new Uint8Array(encodeSnappy(encodeWriteV1(series, [])))
+    return new Uint8Array(snappy.compress(encodeWriteV1(series, [])))
   }
 }
 

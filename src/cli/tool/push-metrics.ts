@@ -1,4 +1,5 @@
 // `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go, util/fmtutil.
+import snappy from 'snappyjs'
 import { messageOf } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { compareText, labelsFrom, labelsKey, labelPairs, labelValue, metricName, withoutLabels, type Labels } from '../../model/labels.ts'
@@ -6,7 +7,6 @@ import type { MetricType } from '../../model/metadata.ts'
 import { formatFloatG, parseGoFloat } from '../../model/number-text.ts'
 import type { Http, HttpAnswer, HttpClient } from '../../ports/http.ts'
 import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
-import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
 import { encodeWriteV1, encodeWriteV2, type SentMetadata, type SentSeries } from '../../../protocols/remote/write-encode.ts'
 import { statusText } from '../../scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
@@ -62,7 +62,7 @@ export async function pushMetrics(files: readonly string[], options: PushOptions
   }
   const push = async (body: Uint8Array): Promise<void> => {
     const { series, metadata } = seriesOf(body, options.labels, io.nowMs())
-    await send(client, url, encodeSnappy(message.encode(series, metadata)), { ...options, message }, io)
+    await send(client, url, snappy.compress(message.encode(series, metadata)), { ...options, message }, io)
   }
   try {
     if (files.length === 0) {

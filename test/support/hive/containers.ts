@@ -1,7 +1,7 @@
 // A hive in containers: the image that the Dockerfile makes, each node with a host of its own, and a network that can be cut.
 import type { StartedNetwork, StartedTestContainer } from 'testcontainers'
 
-/** Installed by `npm run test:containers` alone: it brings as many packages as everything else together. */
+/** Loaded on first use, because it takes a second and most runs skip these tests. */
 const testcontainers = () => import('testcontainers')
 
 const root = `${import.meta.dirname}/../../..`
