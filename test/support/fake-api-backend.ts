@@ -5,7 +5,7 @@ import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { utf8Bytes } from '../../src/base/bytes.ts'
 import type { ApiBackend } from '../../src/api/prometheus/backend.ts'
-import type { QueryAnswer } from '../../src/api/prometheus/query-routes.ts'
+import type { QueryResponse } from '../../src/api/prometheus/query-routes.ts'
 import { Notifications } from '../../src/api/prometheus/notifications.ts'
 import { defaultApiOptions, type ApiOptions } from '../../src/api/prometheus/options.ts'
 import type { Api } from '../../src/api/edge/server.ts'
@@ -50,7 +50,7 @@ export class FakeBackend implements ApiBackend {
   state: 'starting' | 'ready' | 'stopping' = 'ready'
   /** Thrown by the next asynchronous question. */
   failWith: unknown = null
-  answer: QueryAnswer = {
+  answer: QueryResponse = {
     data: [utf8Bytes('{"resultType":"vector",'), utf8Bytes('"result":[]}')],
     truncated: false,
     warnings: [],
@@ -87,7 +87,7 @@ export class FakeBackend implements ApiBackend {
     if (this.failWith !== null) return Promise.reject(this.failWith as Error)
     return Promise.resolve(answer)
   }
-  #hangable(what: string, question: unknown, signal: Cancellation): Promise<QueryAnswer> {
+  #hangable(what: string, question: unknown, signal: Cancellation): Promise<QueryResponse> {
     if (!this.hang) {
       const answer = this.#ask(what, question, this.answer)
       return this.holdMs === 0 ? answer : new Promise((resolve) => setTimeout(() => resolve(answer), this.holdMs))

@@ -7,10 +7,10 @@ import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { compareText } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
-import type { Answer } from '../edge/envelope.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { EdgeClock, Route } from '../edge/routes.ts'
-import { apiTime, empty, flagOf, jsonList, jsonPairs, RequestProblem } from './answers.ts'
+import { apiTime, empty, flagOf, jsonList, jsonPairs, RequestProblem } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { matchersOf, receiverFilter } from './filters.ts'
 import { JsonObject, readJson } from './json-body.ts'
@@ -65,7 +65,7 @@ function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) =
   }
 }
 
-async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<Answer> {
+async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<ApiResponse> {
   const filter = alertFilter(backend, form)
   const isChosen = receiverFilter(backend, form)
   const found: Readonly<{ alert: Alert; suppression: Suppression; receivers: readonly string[] }>[] = []
@@ -79,7 +79,7 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   return jsonList(found, clock, ({ alert, suppression, receivers }) => alertText(alert, suppression, receivers, []))
 }
 
-async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<Answer> {
+async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<ApiResponse> {
   const filter = alertFilter(backend, form)
   const isChosen = receiverFilter(backend, form)
   const showsMuted = flagOf(form.first('muted'))
@@ -107,8 +107,8 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
       receivers.set(alert.identity, names === undefined ? only : [...names, receiver].sort(compareText))
     }
   })
-  const told = shown.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
-  return jsonList(told, clock, ({ group, mutedBy, kept }) => {
+  const listed = shown.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
+  return jsonList(listed, clock, ({ group, mutedBy, kept }) => {
     const alerts = kept.map(({ alert, suppression }) => alertText(alert, suppression, receivers.get(alert.identity)!, mutedBy))
     const receiver = JSON.stringify({ name: group.route.receiver })
     return `{"alerts":[${alerts.join()}],"labels":${jsonPairs(group.labels)},"receiver":${receiver},"routeLabels":${jsonPairs(backend.routeLabels(group))}}`

@@ -4,12 +4,12 @@ import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
 import { countedScrapes } from '../edge/counted-scrapes.ts'
 import { preflightRoute } from '../edge/cross-origin.ts'
-import { plainError, type Answer } from '../edge/envelope.ts'
+import { plainError, type ApiResponse } from '../edge/envelope.ts'
 import type { EdgeClock, Handler, Route, Surface } from '../edge/routes.ts'
-import { profileAnswer, type ProfilesBackend } from '../edge/profiles.ts'
+import { profileResponse, type ProfilesBackend } from '../edge/profiles.ts'
 import type { AssetsBackend } from '../edge/application.ts'
 import { alertRoutes } from './alert-routes.ts'
-import { json, problemAnswer } from './answers.ts'
+import { json, problemResponse } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { explainRoutes } from './explain-routes.ts'
 import { silenceRoutes } from './silence-routes.ts'
@@ -70,8 +70,8 @@ export function alertmanagerSurface(
     labels,
   )
   const bounded = boundedHandlers(options, tools)
-  const failed = (thrown: unknown): Answer => {
-    const known = problemAnswer(thrown)
+  const failed = (thrown: unknown): ApiResponse => {
+    const known = problemResponse(thrown)
     if (known !== null) return known
     const stack = thrown instanceof Error ? thrown.stack : undefined
     logger.error({ err: messageOf(thrown), stack }, 'Error while serving a request')
@@ -89,16 +89,16 @@ export function alertmanagerSurface(
       readsOnly: true,
       path: '/debug/*',
       label: '/debug/*subpath',
-      handler: (request) => profileAnswer(options.profiles, options.externalUrl, request),
+      handler: (request) => profileResponse(options.profiles, options.externalUrl, request),
     },
   ]
   const procedures = rpcRoutes(backend, options.versionInfo, options.rpc, tools, closing)
-  const asked = options.corsOrigin === '' ? [] : [`${apiPrefix}*`, ...procedures.web.map(({ path }) => path)]
+  const preflightPaths = options.corsOrigin === '' ? [] : [`${apiPrefix}*`, ...procedures.web.map(({ path }) => path)]
   return {
     routes: [
       ...routes.map((route) => ({ ...route, handler: bounded(route.handler) })),
       ...procedures.web,
-      ...asked.map((path) => preflightRoute(path, 'GET, POST, DELETE')),
+      ...preflightPaths.map((path) => preflightRoute(path, 'GET, POST, DELETE')),
     ],
     grpc: procedures.grpc,
     routePrefix: options.routePrefix,
@@ -135,14 +135,14 @@ function boundedHandlers({ getRequestsMax, requestTimeoutMs }: AlertmanagerApiOp
       ['method'],
     )
     .labels('get')
-  const within = async (answer: ReturnType<Handler>): Promise<Awaited<ReturnType<Handler>>> => {
-    if (requestTimeoutMs <= 0) return answer
-    const late = Promise.withResolvers<Answer>()
+  const within = async (response: ReturnType<Handler>): Promise<Awaited<ReturnType<Handler>>> => {
+    if (requestTimeoutMs <= 0) return response
+    const late = Promise.withResolvers<ApiResponse>()
     const timer = clock.after(requestTimeoutMs, () =>
       late.resolve(plainError(503, `Exceeded configured timeout of ${requestTimeoutMs / 1000}s.`)),
     )
     try {
-      return await Promise.race([answer, late.promise])
+      return await Promise.race([response, late.promise])
     } finally {
       timer.cancel()
     }

@@ -24,7 +24,7 @@ export interface AlertmanagerBackend {
   readonly notices: ReadonlySet<string>
   /** All unresolved alerts, in no particular order. */
   alerts(): Iterable<Alert>
-  /** Sorted as in answers. */
+  /** Sorted as in responses. */
   groups(): readonly AlertGroup[]
   /** Flushes a group now instead of at the scheduled time. Returns false if there is no group with this key. */
   flushNow(key: string): Promise<boolean>

@@ -24,11 +24,11 @@ import { labelsFromObject, labelsToObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
-import { apiTime, json } from './answers.ts'
+import { apiTime, json } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { matchersOf } from './filters.ts'
 
-/** The limits for groups in an answer, and for alerts that a decision lists. */
+/** The limits for groups in a response, and for alerts that a decision lists. */
 const groupsMax = 100
 const alertsMax = 100
 const historyMax = 200
@@ -128,7 +128,7 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsAnswer {
     groups.push({
       group: key,
       receiver: group?.route.receiver ?? null,
-      nextLookAt: group === undefined ? null : lookTime(backend, group),
+      nextLookAt: group === undefined ? null : nextFlushTime(backend, group),
       decisions: own.map((decision) => decisionJson(decision, decision.alerts.filter(isMeant))),
     })
   }
@@ -141,11 +141,11 @@ function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
     group: group.key,
     receiver: group.route.receiver,
     labels: labelsToObject(group.labels),
-    nextLookAt: lookTime(backend, group),
+    nextLookAt: nextFlushTime(backend, group),
   }
 }
 
-const lookTime = (backend: AlertmanagerBackend, group: AlertGroup): string =>
+const nextFlushTime = (backend: AlertmanagerBackend, group: AlertGroup): string =>
   apiTime(momentOf(backend.nowMs() + Math.max(0, backend.untilDueMs(group))))
 
 function decisionJson({ kind, atMs, lastAtMs, times, receiver, why }: Decision, alerts: readonly AlertIdentity[]): DecisionAnswer {

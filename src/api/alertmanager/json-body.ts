@@ -6,7 +6,7 @@ import { decodeJsonText } from '../../base/text-file.ts'
 import { compareText, type Labels } from '../../model/labels.ts'
 import { parseMoment, type Moment } from '../../model/moment.ts'
 import { readBody } from '../edge/read-body.ts'
-import { missingValue, RequestProblem, wrongType } from './answers.ts'
+import { missingValue, RequestProblem, wrongType } from './responses.ts'
 
 /** @param what the name of the body in the API's description. */
 export async function readJson(request: IncomingMessage, what: string): Promise<unknown> {

@@ -1,4 +1,4 @@
-// /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining answer of API v1, and the endpoints for managing the process.
+// /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining response of API v1, and the endpoints for managing the process.
 // Source: alertmanager api/v2/api.go, api/v1_deprecation_router.go, httpserver/httpserver.go.
 import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
@@ -8,7 +8,7 @@ import { writeFamilies, writtenContentTypes, writtenFormat } from '../../../prot
 import type { MetricFamily } from '../../base/metrics.ts'
 import { plain, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
-import { apiTime, json } from './answers.ts'
+import { apiTime, json } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { matchersOf } from './filters.ts'
 

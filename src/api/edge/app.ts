@@ -1,4 +1,4 @@
-// Handles requests for all routes: readiness, CORS, request metrics, errors, answers. Routes without parameters are found here, others by Fastify
+// Handles requests for all routes: readiness, CORS, request metrics, errors, responses. Routes without parameters are found here, others by Fastify
 // (router.ts). Bodies are read here, because each kind has its own limits.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Cancel } from '../../base/cancel.ts'
@@ -6,9 +6,9 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Span, Tracer } from '../../base/span.ts'
 import { releasePages } from '../../base/shared-pages.ts'
-import type { AnswerMemory } from './answer-memory.ts'
+import type { ResponseMemory } from './response-memory.ts'
 import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
-import { failure, plainError, type Answer } from './envelope.ts'
+import { failure, plainError, type ApiResponse } from './envelope.ts'
 import { badRequest, Form, formBytesMax } from './form.ts'
 import { readBody } from './read-body.ts'
 import { respond } from './responder.ts'
@@ -22,7 +22,7 @@ export type RequestHandler = (request: IncomingMessage, response: ServerResponse
 export function buildApp(
   surface: Surface,
   { clock, logger, tracer }: Readonly<{ clock: EdgeClock; logger: Logger; tracer?: Tracer }>,
-  memory: AnswerMemory,
+  memory: ResponseMemory,
 ): { handle: RequestHandler; close: () => Promise<void> } {
   const { routes, apiPrefix } = surface
   const crossOrigin = new CrossOriginPolicy(surface)
@@ -43,12 +43,12 @@ export function buildApp(
     return (raw, response, parameters, ip) => {
       const startMs = clock.monotonicMs()
       const span = tracer?.isOn === true ? spanOf(tracer, raw) : null
-      const gone = new Cancel()
+      const cancellation = new Cancel()
       let sent = 0
-      let body: Answer['body'] = ''
+      let body: ApiResponse['body'] = ''
       response.on('close', () => {
         if (typeof body !== 'string') releasePages(body)
-        if (!isAnswered(response)) gone.cancel()
+        if (!isAnswered(response)) cancellation.cancel()
         if (span !== null) endSpan(span, response)
         observers.get(raw.method ?? '')?.(response.statusCode, (clock.monotonicMs() - startMs) / 1000, sent)
       })
@@ -72,7 +72,7 @@ export function buildApp(
       }
       if (route.readsOnly !== true && isUnsafeMethod(raw.method) && !crossOrigin.allowsChange(raw.headers))
         return void send(crossOriginRefusal)
-      run(surface, route, raw, parameters, ip, prefix, gone, isApi, span)
+      run(surface, route, raw, parameters, ip, prefix, cancellation, isApi, span)
         .then(send)
         .catch((thrown: unknown) => {
           logger.error({ err: messageOf(thrown), handler: label }, 'Error while sending an answer')
@@ -96,7 +96,7 @@ export function buildApp(
 
   const grpc = new Map(surface.grpc?.map((route) => [route.path, serveOf(route)]))
   const allowed = allowedMethods(routes)
-  const answerMissing = (raw: IncomingMessage): Answer => missing(raw, prefix, allowed, surface)
+  const answerMissing = (raw: IncomingMessage): ApiResponse => missing(raw, prefix, allowed, surface)
   let router: Router | null = null
   let loading: Promise<Router> | null = null
   const load = (): Promise<Router> =>
@@ -132,7 +132,7 @@ type SingleParameter = Readonly<{ methods: readonly string[]; start: string; nam
 
 /**
  * Serves a request for a route with one parameter, if its value is a simple name. Returns false for other requests.
- * Dashboards ask for the values of labels immediately after a start, and loading Fastify would delay the first answer.
+ * Dashboards ask for the values of labels immediately after a start, and loading Fastify would delay the first response.
  */
 function serveSingle(routes: readonly SingleParameter[], path: string, request: IncomingMessage, response: ServerResponse): boolean {
   for (const { methods, start, name, end, serve } of routes) {
@@ -179,8 +179,8 @@ function endSpan(span: Span, response: ServerResponse): void {
   span.end(!isAnswered(response) ? 'the client has gone' : statusCode >= 500 ? `status ${statusCode}` : null)
 }
 
-/** Replaces an answer that exceeds the memory for answers. */
-const crowded: Answer = {
+/** Replaces a response that exceeds the memory for responses. */
+const crowded: ApiResponse = {
   ...failure(503, 'unavailable', 'too many large answers are being sent to slow clients; try again, or request less data'),
   headers: { 'Retry-After': '5' },
 }
@@ -195,7 +195,7 @@ function bytesOf(parts: readonly Uint8Array[]): number {
 const unclean = /\/(?:\/|\.\.?(?:\/|$))/
 
 /** Redirects to the intended path, like Go's ServeMux. */
-function cleaned(path: string, query: string): Answer {
+function cleaned(path: string, query: string): ApiResponse {
   const steps: string[] = []
   for (const step of path.split('/')) {
     if (step === '..') steps.pop()
@@ -214,7 +214,7 @@ async function run(
   parameters: Record<string, string>,
   remoteAddress: string,
   prefix: string,
-  gone: Cancel,
+  cancellation: Cancel,
   isApi: boolean,
   span: Span | null,
 ): Promise<Awaited<ReturnType<Route['handler']>>> {
@@ -239,9 +239,9 @@ async function run(
         return Array.isArray(value) ? value.join(', ') : (value ?? '')
       },
       remoteAddress,
-      gone,
+      cancellation,
       get signal() {
-        return signalOf(gone)
+        return signalOf(cancellation)
       },
       span,
       raw,
@@ -252,10 +252,10 @@ async function run(
   }
 }
 
-function signalOf(gone: Cancel): AbortSignal {
+function signalOf(cancellation: Cancel): AbortSignal {
   const controller = new AbortController()
-  if (gone.aborted) controller.abort()
-  else gone.addEventListener('abort', () => controller.abort())
+  if (cancellation.aborted) controller.abort()
+  else cancellation.addEventListener('abort', () => controller.abort())
   return controller.signal
 }
 
@@ -307,8 +307,8 @@ function methodsOf(path: string, allowed: Allowed): string[] {
   ].sort()
 }
 
-/** The answer if no route matches: because of the method, an additional or missing slash, a missing prefix, or an unknown path. */
-function missing(raw: IncomingMessage, prefix: string, allowed: Allowed, surface: Surface): Answer {
+/** The response if no route matches: because of the method, an additional or missing slash, a missing prefix, or an unknown path. */
+function missing(raw: IncomingMessage, prefix: string, allowed: Allowed, surface: Surface): ApiResponse {
   const method = raw.method ?? ''
   const url = raw.url ?? '/'
   const at = url.indexOf('?')

@@ -1,5 +1,5 @@
 // Serves the web application in every program: one page for all paths of the application, and its files.
-import { plainError, type Answer } from './envelope.ts'
+import { plainError, type ApiResponse } from './envelope.ts'
 import { escapeHtml } from './escape-html.ts'
 
 /** Files by their path relative to a directory. */
@@ -21,7 +21,7 @@ export const wellKnownFiles = ['/favicon.svg', '/favicon.ico', '/manifest.json']
  * @param title the configured title of the pages; '' for the application's own name.
  * @param consoles the path of the index of console templates, relative to the pages; '' if there is none.
  */
-export async function applicationPage(assets: AssetsBackend | null, page: string, title = '', consoles = ''): Promise<Answer | null> {
+export async function applicationPage(assets: AssetsBackend | null, page: string, title = '', consoles = ''): Promise<ApiResponse | null> {
   const found = (await assets?.find(page)) ?? null
   if (found === null) return null
   const text = new TextDecoder().decode(found.bytes)
@@ -32,7 +32,7 @@ export async function applicationPage(assets: AssetsBackend | null, page: string
 }
 
 /** @param encodings that the client accepts: files were compressed during the build. */
-export async function applicationFile(assets: AssetsBackend | null, path: string, encodings = ''): Promise<Answer> {
+export async function applicationFile(assets: AssetsBackend | null, path: string, encodings = ''): Promise<ApiResponse> {
   const safe = safePath(path)
   const found = safe === null ? null : ((await assets?.find(safe)) ?? null)
   if (found === null) return plainError(404, '404 page not found')

@@ -1,6 +1,6 @@
 // Accepts requests whose lines end with LF alone, from scripts and old clients. Go's server accepts them, Node's parser rejects them. Only a connection that
 // begins with such a request has a cost: the parser returns the rejected bytes, the head of the request is written again with CRLF, and the connection is served
-// a second time. The connection ends after the answer, so that bytes after the request can't be interpreted as another request.
+// a second time. The connection ends after the response, so that bytes after the request can't be interpreted as another request.
 import type { RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 
@@ -18,13 +18,13 @@ const badStatus: Readonly<Record<string, string>> = {
 }
 
 /**
- * @param lastAnswer returns the last answer on this connection; null if there was no request.
+ * @param lastResponse returns the last response on this connection; null if there was no request.
  * @param takeOther tries to serve a connection that the parser rejected for another reason; `rest` is not parsed yet.
  */
 export function takeBareLines(
   server: Server,
   onRequest: RequestListener,
-  lastAnswer: (socket: object) => ServerResponse | null,
+  lastResponse: (socket: object) => ServerResponse | null,
   takeOther: (code: string, rest: Uint8Array, socket: Socket) => boolean = () => false,
 ): void {
   // this server has no port: it gets connections that the other server has accepted
@@ -34,16 +34,16 @@ export function takeBareLines(
   server.on('clientError', (thrown: ParserError, socket: Socket) => {
     if (handedOver.has(socket)) return
     const { bytesParsed = 0, code = '', rawPacket } = thrown
-    const answer = lastAnswer(socket)
-    const isFirst = rawPacket !== undefined && answer === null
+    const response = lastResponse(socket)
+    const isFirst = rawPacket !== undefined && response === null
     const request = isFirst && bareLineCodes.has(code) ? withWholeLines(rawPacket) : null
     if (request !== null) second.emit('connection', servedAgain(socket, request))
     if (request !== null || (isFirst && takeOther(code, rawPacket.subarray(bytesParsed), socket))) {
       handedOver.add(socket)
       return
     }
-    // like Node's default handler: an answer in progress must not be mixed with another one
-    if (socket.writable && (answer === null || answer.writableFinished || !answer.headersSent))
+    // like Node's default handler: a response in progress must not be mixed with another one
+    if (socket.writable && (response === null || response.writableFinished || !response.headersSent))
       socket.write(`HTTP/1.1 ${badStatus[code] ?? '400 Bad Request'}\r\nConnection: close\r\n\r\n`)
     socket.destroySoon()
   })

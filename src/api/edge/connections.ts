@@ -4,13 +4,13 @@ import type { ServerHttp2Stream } from 'node:http2'
 import type { Server, Socket } from 'node:net'
 import type { Logger } from '../../base/logger.ts'
 
-type Connection = { readonly key: string; readonly socket: Socket; requests: number; answer: ServerResponse | null }
+type Connection = { readonly key: string; readonly socket: Socket; requests: number; response: ServerResponse | null }
 /** Addresses and ports, which the plain socket and its TLS socket have in common. */
 type Peer = Readonly<{ remoteAddress?: string | undefined; remotePort?: number | undefined; localPort?: number | undefined }>
 
 const httpOnTls = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n'
-/** How long a client may take to read the answer and close the connection. */
-const farewellMs = 5_000
+/** How long a client may take to read the response and close the connection. */
+const closeGraceMs = 5_000
 
 /** Called for every accepted connection, and when it is closed. */
 export type ListenerCounts = Readonly<{ accepted: () => void; closed: () => void }>
@@ -25,7 +25,7 @@ export class Connections {
   readonly #counts: ListenerCounts | undefined
   readonly #all = new Map<string, Connection>()
   /** Connections without a current request, sorted by idle time, the longest first. */
-  readonly #silent = new Set<Connection>()
+  readonly #idle = new Set<Connection>()
   /** Connections by the object that receives their requests: the socket, the TLS socket, or the HTTP/2 session. */
   readonly #known = new WeakMap<object, Connection>()
   #full = false
@@ -43,36 +43,36 @@ export class Connections {
       const socket = thrown.code === 'ERR_SSL_HTTP_REQUEST' ? this.#all.get(keyOf(secure))?.socket : undefined
       // the TLS handshake has failed, but the socket below it still works
       socket
-        ?.setTimeout(farewellMs, () => socket.destroy())
+        ?.setTimeout(closeGraceMs, () => socket.destroy())
         .resume()
         .end(httpOnTls)
     })
   }
 
-  /** Registers a request, which lasts until its answer is closed. */
-  note(request: IncomingMessage, response: ServerResponse): void {
+  /** Registers a request, which lasts until its response is closed. */
+  track(request: IncomingMessage, response: ServerResponse): void {
     const { stream } = request as { stream?: ServerHttp2Stream }
-    const carrier = stream?.session ?? request.socket
-    const connection = this.#known.get(carrier) ?? this.#all.get(keyOf(request.socket))
+    const transport = stream?.session ?? request.socket
+    const connection = this.#known.get(transport) ?? this.#all.get(keyOf(request.socket))
     if (connection === undefined) return
-    connection.answer = response
+    connection.response = response
     if (connection.requests++ === 0) {
-      this.#known.set(carrier, connection)
-      this.#silent.delete(connection)
+      this.#known.set(transport, connection)
+      this.#idle.delete(connection)
     }
     response.once('close', () => {
-      if (--connection.requests === 0 && !connection.socket.destroyed) this.#silent.add(connection)
+      if (--connection.requests === 0 && !connection.socket.destroyed) this.#idle.add(connection)
     })
   }
 
-  /** The answer to the newest request of a connection; null if there was no request. */
-  lastAnswer(carrier: object): ServerResponse | null {
-    return (this.#known.get(carrier) ?? this.#all.get(keyOf(carrier)))?.answer ?? null
+  /** The response to the newest request of a connection; null if there was no request. */
+  lastResponse(transport: object): ServerResponse | null {
+    return (this.#known.get(transport) ?? this.#all.get(keyOf(transport)))?.response ?? null
   }
 
   /** @returns a function that destroys the connection. */
-  cutter(carrier: object): () => void {
-    const connection = this.#known.get(carrier) ?? this.#all.get(keyOf(carrier))
+  destroyer(transport: object): () => void {
+    const connection = this.#known.get(transport) ?? this.#all.get(keyOf(transport))
     return () => connection?.socket.destroy()
   }
 
@@ -86,22 +86,22 @@ export class Connections {
       socket.once('close', this.#counts.closed)
     }
     if (this.#max > 0 && this.#all.size >= this.#max) {
-      const [longest] = this.#silent
+      const [longest] = this.#idle
       if (!this.#full) this.#logger.warn({ max: this.#max }, 'Too many connections; those that are silent the longest are closed')
       this.#full = true
       if (longest === undefined) return void socket.destroy()
       this.#forget(longest)
       longest.socket.destroy()
     } else if (this.#all.size < this.#max / 2) this.#full = false
-    const connection = { key: keyOf(socket), socket, requests: 0, answer: null }
+    const connection = { key: keyOf(socket), socket, requests: 0, response: null }
     this.#all.set(connection.key, connection)
-    this.#silent.add(connection)
+    this.#idle.add(connection)
     this.#known.set(socket, connection)
     socket.once('close', () => this.#forget(connection))
   }
 
   #forget(connection: Connection): void {
-    this.#silent.delete(connection)
+    this.#idle.delete(connection)
     if (this.#all.get(connection.key) === connection) this.#all.delete(connection.key)
   }
 }

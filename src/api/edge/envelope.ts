@@ -1,40 +1,40 @@
-// Answers of routes, independent of sockets, and the common structure of the JSON API's answers.
+// Responses of routes, independent of sockets, and the common structure of the JSON API's responses.
 import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 
 /** `body` is sent unchanged, part by part. `contentType` is '' for none. */
-export type Answer = Readonly<{
+export type ApiResponse = Readonly<{
   status: number
   contentType: string
   body: string | readonly Uint8Array[]
-  /** Follows the body and is generated while it is sent, so that an answer of many megabytes is never in memory as a whole. */
+  /** Follows the body and is generated while it is sent, so that a response of many megabytes is never in memory as a whole. */
   rest?: AsyncIterable<string>
   headers?: Readonly<Record<string, string>>
 }>
 
-export const noContent: Answer = { status: 204, contentType: '', body: '' }
+export const noContent: ApiResponse = { status: 204, contentType: '', body: '' }
 
-export function plain(status: number, body: string, headers: Readonly<Record<string, string>> = {}): Answer {
+export function plain(status: number, body: string, headers: Readonly<Record<string, string>> = {}): ApiResponse {
   return { status, contentType: 'text/plain; charset=utf-8', body, headers }
 }
 
 /** The same format as Go's http.Error: the text and a newline. */
-export function plainError(status: number, message: string, headers: Readonly<Record<string, string>> = {}): Answer {
+export function plainError(status: number, message: string, headers: Readonly<Record<string, string>> = {}): ApiResponse {
   return plain(status, message + '\n', { 'X-Content-Type-Options': 'nosniff', ...headers })
 }
 
 const json = 'application/json'
 
-/** The maximum number of warnings, and of infos, in an answer. The last one counts the omitted ones. */
+/** The maximum number of warnings, and of infos, in a response. The last one counts the omitted ones. */
 const annotationsMax = 10
 
-export function success(data: unknown, warnings: readonly string[] = [], infos: readonly string[] = []): Answer {
+export function success(data: unknown, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
   return { status: 200, contentType: json, body: `{"status":"success","data":${JSON.stringify(data)}${tail(warnings, infos)}}` }
 }
 
 /** Like `success`, with `data` as JSON text. */
-export function successText(data: string, warnings: readonly string[] = [], infos: readonly string[] = []): Answer {
+export function successText(data: string, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
   return { status: 200, contentType: json, body: `{"status":"success","data":${data}${tail(warnings, infos)}}` }
 }
 
@@ -42,7 +42,7 @@ const head = utf8Bytes('{"status":"success","data":')
 const foot = utf8Bytes('}')
 
 /** Like `success`, with `data` as bytes, which are neither copied nor parsed. */
-export function successBytes(data: readonly Uint8Array[], warnings: readonly string[], infos: readonly string[]): Answer {
+export function successBytes(data: readonly Uint8Array[], warnings: readonly string[], infos: readonly string[]): ApiResponse {
   const end = warnings.length + infos.length === 0 ? foot : utf8Bytes(tail(warnings, infos) + '}')
   return { status: 200, contentType: json, body: [head, ...data, end] }
 }
@@ -60,15 +60,15 @@ function cut(annotations: readonly string[], what: string): readonly string[] {
   return [...annotations.slice(0, annotationsMax), `${annotations.length - annotationsMax} more ${what} annotations omitted`]
 }
 
-export function failure(status: number, errorType: string, error: string): Answer {
+export function failure(status: number, errorType: string, error: string): ApiResponse {
   return { status, contentType: json, body: JSON.stringify({ status: 'error', errorType, error }) }
 }
 
 /**
- * The answer for any thrown value. The error's code determines the status, except for `unavailable`, for which Prometheus' API answers with 500.
- * Anything but a PromhiveError is a bug: it is logged, and answered as an internal error.
+ * The response for any thrown value. The error's code determines the status, except for `unavailable`, for which Prometheus' API responds with 500.
+ * Anything but a PromhiveError is a bug: it is logged, and reported as an internal error.
  */
-export function failureOf(thrown: unknown, logger: Logger): Answer {
+export function failureOf(thrown: unknown, logger: Logger): ApiResponse {
   if (thrown instanceof PromhiveError) {
     const { status, api } = errorCodes[thrown.code]
     return failure(api === 'unavailable' ? 500 : status, api, thrown.message)

@@ -1,6 +1,6 @@
 // HTTP/2 with or without TLS: limits for its connections, and closing them.
 //
-//   busy (with requests) ──silent for a minute──▶ ping ──no answer for 15 s──▶ disconnected
+//   busy (with requests) ──no bytes for a minute──▶ ping ──no response for 15 s──▶ disconnected
 //   idle ──for as long as HTTP/1.1 connections may be──▶ asked to close ──5 s──▶ disconnected
 //
 // Node itself limits headers, invalid frames, and the rate at which a client may cancel requests.
@@ -10,9 +10,9 @@ import type { Socket } from 'node:net'
 import type { Connections } from './connections.ts'
 import type { EdgeClock } from './routes.ts'
 
-const silenceMsMax = 60_000
+const inactiveMsMax = 60_000
 const pingMsMax = 15_000
-const farewellMs = 5_000
+const closeGraceMs = 5_000
 /** The same limit as in Go. */
 const streamsMax = 250
 
@@ -23,15 +23,15 @@ export function http2Limits(headerBytesMax: number): { settings: { maxHeaderList
   return { settings: { maxHeaderListSize: headerBytesMax, maxConcurrentStreams: streamsMax } }
 }
 
-type Known = {
+type SessionState = {
   readonly session: ServerHttp2Session
   /** Destroys the connection, even if it has requests. */
-  readonly cut: () => void
+  readonly destroy: () => void
   readonly streams: Map<ServerHttp2Stream, number>
   bytesRead: number
-  heardMs: number
+  lastReadMs: number
   idleSinceMs: number
-  farewell: { cancel(): void } | null
+  closeTimer: { cancel(): void } | null
 }
 
 /** The HTTP/2 connections of all listeners. */
@@ -39,10 +39,10 @@ export class Http2Sessions {
   readonly #clock: EdgeClock
   readonly #connections: Connections
   readonly #readTimeoutMs: number
-  readonly #all = new Map<ServerHttp2Session, Known>()
+  readonly #all = new Map<ServerHttp2Session, SessionState>()
   #timer: { cancel(): void } | null = null
 
-  /** @param readTimeoutMs the time within which a whole request must arrive or its answer must begin; also the limit for idle connections. */
+  /** @param readTimeoutMs the time within which a whole request must arrive or its response must begin; also the limit for idle connections. */
   constructor(clock: EdgeClock, connections: Connections, readTimeoutMs: number) {
     this.#clock = clock
     this.#connections = connections
@@ -52,17 +52,17 @@ export class Http2Sessions {
   watch(server: Http2Server | Http2SecureServer): void {
     server.on('session', (session: ServerHttp2Session) => this.#add(session))
     server.on('stream', (stream: ServerHttp2Stream) => {
-      const known = stream.session === undefined ? undefined : this.#all.get(stream.session as ServerHttp2Session)
-      if (known === undefined) return
-      known.streams.set(stream, this.#clock.monotonicMs())
+      const state = stream.session === undefined ? undefined : this.#all.get(stream.session as ServerHttp2Session)
+      if (state === undefined) return
+      state.streams.set(stream, this.#clock.monotonicMs())
       stream.once('close', () => {
-        known.streams.delete(stream)
-        known.idleSinceMs = this.#clock.monotonicMs()
+        state.streams.delete(stream)
+        state.idleSinceMs = this.#clock.monotonicMs()
       })
     })
   }
 
-  /** Asks all clients to send no further requests. Connections end after the last answer. */
+  /** Asks all clients to send no further requests. Connections end after the last response. */
   close(): void {
     this.#timer?.cancel()
     for (const { session } of this.#all.values()) session.close()
@@ -70,37 +70,45 @@ export class Http2Sessions {
 
   #add(session: ServerHttp2Session): void {
     const nowMs = this.#clock.monotonicMs()
-    const cut = this.#connections.cutter(session.socket)
-    const known: Known = { session, cut, streams: new Map(), bytesRead: 0, heardMs: nowMs, idleSinceMs: nowMs, farewell: null }
-    this.#all.set(session, known)
+    const destroy = this.#connections.destroyer(session.socket)
+    const state: SessionState = {
+      session,
+      destroy,
+      streams: new Map(),
+      bytesRead: 0,
+      lastReadMs: nowMs,
+      idleSinceMs: nowMs,
+      closeTimer: null,
+    }
+    this.#all.set(session, state)
     // errors of a client end its session and have no further consequences
     session.on('error', () => {})
     session.once('close', () => {
-      known.farewell?.cancel()
+      state.closeTimer?.cancel()
       this.#all.delete(session)
     })
-    if (this.#all.size === 1) this.#lookLater()
+    if (this.#all.size === 1) this.#scheduleCheck()
   }
 
-  #lookLater(): void {
+  #scheduleCheck(): void {
     this.#timer?.cancel()
     this.#timer = this.#clock.after(Math.min(pingMsMax, this.#readTimeoutMs / 2), () => {
-      for (const known of this.#all.values()) this.#look(known)
-      if (this.#all.size > 0) this.#lookLater()
+      for (const state of this.#all.values()) this.#check(state)
+      if (this.#all.size > 0) this.#scheduleCheck()
     })
   }
 
-  #look(known: Known): void {
-    const { session, streams } = known
-    if (session.closed || session.destroyed || known.farewell !== null) return
+  #check(state: SessionState): void {
+    const { session, streams } = state
+    if (session.closed || session.destroyed || state.closeTimer !== null) return
     const nowMs = this.#clock.monotonicMs()
     const { bytesRead } = session.socket
-    if (bytesRead !== known.bytesRead) known.heardMs = nowMs
-    known.bytesRead = bytesRead
+    if (bytesRead !== state.bytesRead) state.lastReadMs = nowMs
+    state.bytesRead = bytesRead
     if (streams.size === 0) {
-      if (nowMs - known.idleSinceMs < this.#readTimeoutMs) return
+      if (nowMs - state.idleSinceMs < this.#readTimeoutMs) return
       session.close()
-      known.farewell = this.#clock.after(farewellMs, known.cut)
+      state.closeTimer = this.#clock.after(closeGraceMs, state.destroy)
       return
     }
     const { NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_STREAM_STATE_OPEN } = process.getBuiltinModule('node:http2').constants
@@ -108,12 +116,12 @@ export class Http2Sessions {
       const isWhole = stream.headersSent || stream.state.state !== NGHTTP2_STREAM_STATE_OPEN
       if (!isWhole && nowMs - sinceMs >= this.#readTimeoutMs) stream.close(NGHTTP2_ENHANCE_YOUR_CALM)
     }
-    if (nowMs - known.heardMs < silenceMsMax) return
-    known.farewell = this.#clock.after(pingMsMax, known.cut)
+    if (nowMs - state.lastReadMs < inactiveMsMax) return
+    state.closeTimer = this.#clock.after(pingMsMax, state.destroy)
     session.ping((thrown) => {
       if (thrown !== null) return
-      known.farewell?.cancel()
-      known.farewell = null
+      state.closeTimer?.cancel()
+      state.closeTimer = null
     })
   }
 }

@@ -4,7 +4,7 @@ import { gzip } from 'node:zlib'
 import { messageOf } from '../../base/errors.ts'
 import { pathOf } from '../../base/url-path.ts'
 import { encodeProfile, printProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
-import { noContent, plainError, type Answer } from './envelope.ts'
+import { noContent, plainError, type ApiResponse } from './envelope.ts'
 import type { ApiRequest } from './routes.ts'
 
 /** Records the profiles for /debug/pprof. The edge encodes them. */
@@ -44,11 +44,11 @@ const descriptions: Readonly<Record<string, string>> = {
 const guarded = { 'X-Content-Type-Options': 'nosniff' }
 
 /** @param externalUrl the URL under which users reach the server */
-export async function profileAnswer(
+export async function profileResponse(
   profiles: ProfilesBackend | null,
   externalUrl: string,
   { parameters, form, signal, path }: ApiRequest,
-): Promise<Answer> {
+): Promise<ApiResponse> {
   const rest = parameters['*'] ?? ''
   if (rest === 'pprof') {
     const to = `${pathOf(externalUrl)}${path}/`
@@ -67,8 +67,8 @@ export async function profileAnswer(
       return failed(501, 'Could not enable tracing: execution traces are of the Go runtime, this program does not run on it')
   }
   if (descriptions[kind] === undefined) return failed(404, 'Unknown profile')
-  const asked = Math.trunc(Number(form.first('seconds')))
-  const seconds = Number.isFinite(asked) && asked > 0 ? asked : null
+  const requested = Math.trunc(Number(form.first('seconds')))
+  const seconds = Number.isFinite(requested) && requested > 0 ? requested : null
   if (seconds !== null && seconds > secondsMax) return failed(400, `Could not profile for ${seconds} seconds: at most ${secondsMax}`)
   let profile: PprofProfile
   try {
@@ -117,7 +117,7 @@ function zipped(bytes: Uint8Array): Promise<Uint8Array> {
   return new Promise((resolve, reject) => gzip(bytes, (failure, done) => (failure === null ? resolve(done) : reject(failure))))
 }
 
-function failed(status: number, why: string): Answer {
+function failed(status: number, why: string): ApiResponse {
   return plainError(status, why, { 'X-Go-Pprof': '1' })
 }
 

@@ -24,7 +24,7 @@ export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body |
     let buffer: Buffer | null = null
     let length = 0
     const settle = (outcome: Body | null): void => {
-      raw.off('data', onData).off('end', onEnd).off('error', onGone).off('close', onGone)
+      raw.off('data', onData).off('end', onEnd).off('error', onAbort).off('close', onAbort)
       resolve(outcome)
     }
     const onData = (chunk: Buffer): void => {
@@ -55,12 +55,12 @@ export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body |
       if (held !== null) settle({ bytes: held.subarray(0, length), release: () => giveBack(held) })
       else settle({ bytes: first ?? Buffer.alloc(0), release: nothing })
     }
-    const onGone = (): void => {
-      raw.off('data', onData).off('end', onEnd).off('error', onGone).off('close', onGone)
+    const onAbort = (): void => {
+      raw.off('data', onData).off('end', onEnd).off('error', onAbort).off('close', onAbort)
       if (buffer !== null) giveBack(buffer)
       reject(new PromhiveError('QUERY_CANCELED', 'cannot read the request body: the client has gone', { bytes: length }))
     }
-    raw.on('data', onData).on('end', onEnd).on('error', onGone).on('close', onGone)
+    raw.on('data', onData).on('end', onEnd).on('error', onAbort).on('close', onAbort)
   })
 }
 

@@ -1,11 +1,11 @@
-// Sends an Answer over a socket: compressed if the client accepts this and it is worthwhile, with a length, without copying parts.
+// Sends an Response over a socket: compressed if the client accepts this and it is worthwhile, with a length, without copying parts.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createDeflate, createGzip, deflate, gzip } from 'node:zlib'
 import { utf8Bytes } from '../../base/bytes.ts'
-import type { Progress } from './answer-memory.ts'
-import type { Answer } from './envelope.ts'
+import type { Progress } from './response-memory.ts'
+import type { ApiResponse } from './envelope.ts'
 
 /** Smaller bodies are sent uncompressed, because they fit into one or two packets anyway. */
 const compressBytesMin = 1_400
@@ -30,13 +30,13 @@ function encodingOf(acceptEncoding: string): 'gzip' | 'deflate' | '' {
 }
 
 /**
- * Sends an answer with additional `headers`. Resolves when it is handed over or the client has disconnected; never rejects.
+ * Sends a response with additional `headers`. Resolves when it is handed over or the client has disconnected; never rejects.
  * @returns the number of bytes of the body that were sent.
  */
 export async function respond(
   request: IncomingMessage,
   response: ServerResponse,
-  answer: Answer,
+  answer: ApiResponse,
   compress: boolean,
   headers: Record<string, string | number> = {},
   progress: Progress = { takenBytes: 0 },
@@ -109,7 +109,7 @@ function drained(response: ServerResponse): Promise<void> {
 }
 
 /** Divides parts into small pieces, between which the compressor lets other work run. */
-async function* slices(parts: readonly Uint8Array[], progress: Progress, rest: Answer['rest']): AsyncGenerator<Uint8Array | string> {
+async function* slices(parts: readonly Uint8Array[], progress: Progress, rest: ApiResponse['rest']): AsyncGenerator<Uint8Array | string> {
   for (const part of parts) {
     for (let at = 0; at < part.length; at += streamBytesMin) {
       yield part.subarray(at, at + streamBytesMin)

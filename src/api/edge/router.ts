@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { fastify } from 'fastify'
 import { messageOf } from '../../base/errors.ts'
-import { failure, plainError, type Answer } from './envelope.ts'
+import { failure, plainError, type ApiResponse } from './envelope.ts'
 import { respond } from './responder.ts'
 
 /** Serves one request; `parameters` are those in the path. */
@@ -11,14 +11,14 @@ export type Serve = (raw: IncomingMessage, response: ServerResponse, parameters:
 export type RoutedPath = Readonly<{ methods: readonly string[]; path: string; serve: Serve }>
 export type Router = Readonly<{ route: (raw: IncomingMessage, response: ServerResponse) => void; close: () => Promise<void> }>
 
-/** @param apiPath the beginning of the API's paths. @param missing returns the answer if no route matches. */
+/** @param apiPath the beginning of the API's paths. @param missing returns the response if no route matches. */
 export async function buildRouter(
   paths: readonly RoutedPath[],
   apiPath: string,
-  missing: (raw: IncomingMessage) => Answer,
+  missing: (raw: IncomingMessage) => ApiResponse,
 ): Promise<Router> {
-  const send = (raw: IncomingMessage, response: ServerResponse, answer: Answer): void =>
-    void respond(raw, response, answer, false).catch(() => response.destroy())
+  const send = (raw: IncomingMessage, response: ServerResponse, result: ApiResponse): void =>
+    void respond(raw, response, result, false).catch(() => response.destroy())
   const app = fastify({
     logger: false,
     exposeHeadRoutes: false,

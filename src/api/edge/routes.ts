@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Span } from '../../base/span.ts'
-import type { Answer } from './envelope.ts'
+import type { ApiResponse } from './envelope.ts'
 import type { Form } from './form.ts'
 
 /** The part of the clock in src/ports that the edge uses. */
@@ -12,10 +12,10 @@ export interface EdgeClock {
   after(delayMs: number, task: () => void): { cancel(): void }
 }
 
-/** All routes of a program, and its answers and metrics for them. */
+/** All routes of a program, and its responses and metrics for them. */
 export type Surface = Readonly<{
   routes: readonly Route[]
-  /** Routes only for clients of gRPC, independent of the prefix. The route with the path `*` answers all other calls. */
+  /** Routes only for clients of gRPC, independent of the prefix. The route with the path `*` handles all other calls. */
   grpc?: readonly Route[]
   /** `/` or `/prometheus`, without a trailing slash. */
   routePrefix: string
@@ -27,12 +27,12 @@ export type Surface = Readonly<{
   corsWrites?: boolean
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
-  /** Returns an answer that replaces the route's own while it must not be served, else null. */
-  refusal: (route: Route) => Answer | null
-  /** Returns the answer for an error of a handler. */
-  failed: (thrown: unknown, isApi: boolean) => Answer
-  /** Returns the answer for an unknown path below `apiPrefix`, or for a method that the path doesn't support. */
-  missing: (path: string, method: string, allowed: readonly string[]) => Answer
+  /** Returns a response that replaces the route's own while it must not be served, else null. */
+  refusal: (route: Route) => ApiResponse | null
+  /** Returns the response for an error of a handler. */
+  failed: (thrown: unknown, isApi: boolean) => ApiResponse
+  /** Returns the response for an unknown path below `apiPrefix`, or for a method that the path doesn't support. */
+  missing: (path: string, method: string, allowed: readonly string[]) => ApiResponse
   /** Called once for each route and method. The returned function is called after every request. */
   observer: (label: string, method: string) => (status: number, seconds: number, bytes: number) => void
 }>
@@ -51,18 +51,18 @@ export type ApiRequest = Readonly<{
   header: (name: string) => string
   remoteAddress: string
   /** Is cancelled when the client disconnects. */
-  gone: Cancellation
-  /** Like `gone`, as an AbortSignal, which is created on first use. */
+  cancellation: Cancellation
+  /** Like `cancellation`, as an AbortSignal, which is created on first use. */
   signal: AbortSignal
   /** The span of this request; null if it is not traced. */
   span: Span | null
   raw: IncomingMessage
 }>
 
-/** An answer that is written over time. The handler is then responsible for the response. */
+/** A response that is written over time. The handler is then responsible for the response. */
 export type Streaming = (response: ServerResponse) => Promise<void>
 
-export type Handler = (request: ApiRequest) => Answer | Streaming | Promise<Answer | Streaming>
+export type Handler = (request: ApiRequest) => ApiResponse | Streaming | Promise<ApiResponse | Streaming>
 
 export type Route = Readonly<{
   methods: readonly string[]
@@ -71,11 +71,11 @@ export type Route = Readonly<{
   /** The label `handler` of the request metrics, as in Prometheus. Default: `path`. */
   label?: string
   handler: Handler
-  /** Whether the route answers 503 until the storage is ready. Default: true. */
+  /** Whether the route responds with 503 until the storage is ready. Default: true. */
   needsReady?: boolean
-  /** Whether the route is part of /api/v1, with CORS headers, JSON errors and compressed answers. Default: true for paths below /api/v1. */
+  /** Whether the route is part of /api/v1, with CORS headers, JSON errors and compressed responses. Default: true for paths below /api/v1. */
   api?: boolean
-  /** Whether answers are compressed if the client accepts this. Default: the value of `api`. */
+  /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
   /** The handler reads the body itself. */
   ownBody?: boolean

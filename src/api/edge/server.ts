@@ -13,7 +13,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/span.ts'
 import { noteWork } from '../../base/work.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
-import { AnswerMemory } from './answer-memory.ts'
+import { ResponseMemory } from './response-memory.ts'
 import { takeBareLines } from './bare-lines.ts'
 import { buildApp } from './app.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
@@ -35,8 +35,8 @@ export type EdgeOptions = Readonly<{
   readTimeoutMs: number
   /** The limit over all listeners; 0 for none. */
   connectionsMax: number
-  /** The limit for the total size of all large answers that wait for their clients; 0 for none. */
-  answerBytesMax: number
+  /** The limit for the total size of all large responses that wait for their clients; 0 for none. */
+  responseBytesMax: number
   /** Also accepts HTTP/2 without TLS. */
   http2WithoutTls?: boolean
 }>
@@ -67,20 +67,20 @@ const headerBytesMax = 1 << 20
 
 /**
  * Starts to listen. Throws PromhiveError UNAVAILABLE if an address can't be used, CONFIG_INVALID for an invalid web configuration.
- * @param surfaceOf returns the routes. Its signal aborts when the server begins to close, which must end all unlimited answers.
+ * @param surfaceOf returns the routes. Its signal aborts when the server begins to close, which must end all open streams.
  */
 export async function startEdge(options: EdgeOptions, surfaceOf: (closing: AbortSignal) => Surface, tools: EdgeTools): Promise<Api> {
   const { clock, logger, peers } = tools
   const file = options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
   const closing = new AbortController()
-  const app = buildApp(surfaceOf(closing.signal), tools, new AnswerMemory(options.answerBytesMax, clock, logger))
+  const app = buildApp(surfaceOf(closing.signal), tools, new ResponseMemory(options.responseBytesMax, clock, logger))
   const guard = new WebGuard(file, clock, logger, new Set(options.openPaths))
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {
     dropOrigin(request)
     noteWork('request', request.url)
-    connections.note(request, response)
+    connections.track(request, response)
     if (request.url === peers?.path) return peers!.serve(request, response)
     guard.check(request, response, () => app.handle(request, response))
   }
@@ -92,7 +92,7 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
-      takeBareLines(server, onRequest, (socket) => connections.lastAnswer(socket), isSecure ? undefined : takeHttp2)
+      takeBareLines(server, onRequest, (socket) => connections.lastResponse(socket), isSecure ? undefined : takeHttp2)
       servers.push(server)
       addresses.push(await listen(server, address))
       logger.info({ address: addresses.at(-1), tls: isSecure }, 'Listening on')
@@ -218,7 +218,7 @@ async function closeAll(
   const closing = servers.map((server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())))
   for (const server of servers) if ('closeIdleConnections' in server) server.closeIdleConnections()
   sessions.close()
-  const cut = clock.after(graceMs, () => connections.closeAll())
+  const deadline = clock.after(graceMs, () => connections.closeAll())
   await Promise.all(closing)
-  cut.cancel()
+  deadline.cancel()
 }

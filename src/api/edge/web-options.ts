@@ -30,7 +30,7 @@ export type WebOptions = Readonly<{
   /** Null for plain HTTP. */
   tls: WebTlsOptions | null
   http2: boolean
-  /** Added to every answer. */
+  /** Added to every response. */
   headers: Readonly<Record<string, string>>
   /** Bcrypt hashes by user name; if empty, no authentication is required. */
   users: Readonly<Record<string, string>>

@@ -170,7 +170,7 @@ export class WebGuard {
     this.#logger = logger
   }
 
-  /** Calls `pass` if the request is allowed, else answers it. Adds the configured headers in both cases. */
+  /** Calls `pass` if the request is allowed, else sends the error response. Adds the configured headers in both cases. */
   check(request: IncomingMessage, response: ServerResponse, pass: () => void): void {
     if (this.#file === null) {
       pass()

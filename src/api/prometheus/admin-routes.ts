@@ -38,7 +38,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
           timeParameter('start', 'Default: the beginning.'),
           timeParameter('end', 'Default: the end.'),
         ],
-        answer: { kind: 'nothing' },
+        response: { kind: 'nothing' },
       },
       serverOnly: true,
       handler: async ({ form }) => {
@@ -68,7 +68,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
         tag: 'admin',
         id: 'clean-tombstones',
         summary: 'Rewrites blocks without deleted samples',
-        answer: { kind: 'nothing' },
+        response: { kind: 'nothing' },
       },
       serverOnly: true,
       handler: async () => {
@@ -85,7 +85,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
         id: 'snapshot',
         summary: 'Makes a snapshot below snapshots/ in the data directory',
         parameters: [parameter('skip_head', 'Whether only blocks go in.', flag, false)],
-        answer: json('SnapshotOutputBody', ref('DataStruct')),
+        response: json('SnapshotOutputBody', ref('DataStruct')),
       },
       serverOnly: true,
       handler: async ({ form }) => {

@@ -16,7 +16,7 @@ import type { StatusBackend } from './status-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './write-routes.ts'
 
-/** All functions of a server. Parts that are disabled or missing are null; their routes answer as in Prometheus. */
+/** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */
 export interface ApiBackend {
   readonly life: LifeBackend
   readonly language: QueryLanguage

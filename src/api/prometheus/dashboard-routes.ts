@@ -31,13 +31,13 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
           const headers = { 'Content-Disposition': `attachment; filename="${name}.json"` }
           return { status: 200, contentType: 'application/json', body: await dashboards.file(uid), headers }
         }
-        const answer = success(await dashboards.open(uid))
+        const response = success(await dashboards.open(uid))
         const tag = `"${createHash('sha256')
-          .update(answer.body as string)
+          .update(response.body as string)
           .digest('base64url')
           .slice(0, 22)}"`
         const headers = { ETag: tag, 'Cache-Control': 'no-cache' }
-        return header('if-none-match') === tag ? { status: 304, contentType: '', body: '', headers } : { ...answer, headers }
+        return header('if-none-match') === tag ? { status: 304, contentType: '', body: '', headers } : { ...response, headers }
       },
     },
   ]

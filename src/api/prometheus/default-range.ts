@@ -5,7 +5,7 @@ import { timeText } from './time-text.ts'
 export type TimeRange = Readonly<{
   startMs: number
   endMs: number
-  /** Tells the client which range was used. Empty if the request contained one. */
+  /** A warning that names the range used. Empty if the request contained one. */
   warnings: readonly string[]
 }>
 

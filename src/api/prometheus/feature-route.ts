@@ -16,7 +16,7 @@ export function featureRoute({ backend, options }: Edge): ApiRoute {
       tag: 'features',
       id: 'get-features',
       summary: 'What this server can do, by category',
-      answer: json('FeaturesOutputBody', mapOf(mapOf(flag))),
+      response: json('FeaturesOutputBody', mapOf(mapOf(flag))),
     },
     handler: () => success(features(options, status.features())),
   }

@@ -9,7 +9,7 @@ import type { Numbers } from '../../base/metrics.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
 import { compareText, labelPairs, type Labels, labelValue, metricName, metricNameLabel } from '../../model/labels.ts'
 import { formatFloatG } from '../../model/number-text.ts'
-import { type Answer, plainError } from '../edge/envelope.ts'
+import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import type { LatestSamples } from './series-routes.ts'
@@ -28,7 +28,7 @@ export function federateRoute(edge: Edge): Route {
     methods: ['GET'],
     path: '/federate',
     compress: true,
-    handler: async ({ form, header, signal }): Promise<Answer> => {
+    handler: async ({ form, header, signal }): Promise<ApiResponse> => {
       if (form.problem !== null) return plainError(400, `error parsing form values: ${form.problem}`)
       let matchers
       try {

@@ -5,8 +5,8 @@ import { messageOf } from '../../base/errors.ts'
 import { pathOf } from '../../base/url-path.ts'
 import { applicationFile, applicationPage, safePath, wellKnownFiles } from '../edge/application.ts'
 import { countedScrapes } from '../edge/counted-scrapes.ts'
-import { type Answer, plain, plainError } from '../edge/envelope.ts'
-import { profileAnswer } from '../edge/profiles.ts'
+import { type ApiResponse, plain, plainError } from '../edge/envelope.ts'
+import { profileResponse } from '../edge/profiles.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import { landingPage } from './landing-page.ts'
@@ -21,7 +21,7 @@ export function manageRoutes(edge: Edge): Route[] {
   const get = ['GET']
   const externalPath = pathOf(options.externalUrl)
   const home = options.agent ? '/agent' : '/query'
-  const redirect = (to: string): Answer => ({
+  const redirect = (to: string): ApiResponse => ({
     status: 302,
     contentType: 'text/html; charset=utf-8',
     body: `<a href="${to}">Found</a>.\n\n`,
@@ -83,7 +83,7 @@ export function manageRoutes(edge: Edge): Route[] {
         if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
         if (quitting) return plain(200, 'Termination already in progress.')
         quitting = true
-        // after the answer has been sent
+        // after the response has been sent
         clock.after(0, () => backend.life.quit())
         return plain(200, 'Requesting termination... Goodbye!')
       },
@@ -115,7 +115,7 @@ export function manageRoutes(edge: Edge): Route[] {
       path: '/debug/*',
       label: '/debug/*subpath',
       needsReady: false,
-      handler: (request) => profileAnswer(edge.backend.profiles, edge.options.externalUrl, request),
+      handler: (request) => profileResponse(edge.backend.profiles, edge.options.externalUrl, request),
     },
     ...pages.map((path): Route => ({
       methods: get,
@@ -163,7 +163,7 @@ function escapeQuery(query: string): string {
     .replaceAll('"', '%22')
 }
 
-async function page({ backend, options }: Edge, externalPath: string): Promise<Answer> {
+async function page({ backend, options }: Edge, externalPath: string): Promise<ApiResponse> {
   const title = options.pageTitle === defaultApiOptions.pageTitle ? '' : options.pageTitle
   return (
     (await applicationPage(backend.ui, 'index.html', title, backend.consoles?.indexPath.slice(1))) ?? {
@@ -174,7 +174,7 @@ async function page({ backend, options }: Edge, externalPath: string): Promise<A
   )
 }
 
-async function consolePage(edge: Edge, request: ApiRequest): Promise<Answer> {
+async function consolePage(edge: Edge, request: ApiRequest): Promise<ApiResponse> {
   const { parameters, form, signal } = request
   const path = safePath(parameters['*'] ?? '')
   try {

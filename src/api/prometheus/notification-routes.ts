@@ -1,7 +1,7 @@
 // /api/v1/notifications: current notifications for users, as a list and as a live stream.
 import type { ServerResponse } from 'node:http'
 import type { NotificationData } from '../../../protocols/http/prometheus-answers.ts'
-import { type Answer, success } from '../edge/envelope.ts'
+import { type ApiResponse, success } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
 import type { Notification } from './notifications.ts'
 import { type ApiRoute, json } from './openapi-operation.ts'
@@ -19,7 +19,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
         tag: 'notifications',
         id: 'get-notifications',
         summary: 'What users should know now',
-        answer: json('NotificationsOutputBody', listOf(ref('Notification'))),
+        response: json('NotificationsOutputBody', listOf(ref('Notification'))),
       },
       needsReady: false,
       compress: false,
@@ -32,7 +32,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
         tag: 'notifications',
         id: 'notifications-live',
         summary: 'Current notifications, then new ones as a stream',
-        answer: { kind: 'events', description: 'Server-sent events.' },
+        response: { kind: 'events', description: 'Server-sent events.' },
         since32: true,
       },
       needsReady: false,
@@ -49,10 +49,10 @@ function notificationData({ text, dateMs, active }: Notification): NotificationD
 /** The limit for unsent notifications of one subscriber. Slow subscribers can read missed ones in the list. */
 const unsentBytesMax = 64 << 10
 
-function liveNotifications(edge: Edge, signal: AbortSignal): Answer | ((response: ServerResponse) => Promise<void>) {
+function liveNotifications(edge: Edge, signal: AbortSignal): ApiResponse | ((response: ServerResponse) => Promise<void>) {
   let response: ServerResponse | null = null
   const early: Notification[] = []
-  const leave = edge.notifications.subscribe((notification) => {
+  const unsubscribe = edge.notifications.subscribe((notification) => {
     if (response === null) {
       early.push(notification)
       return true
@@ -61,7 +61,7 @@ function liveNotifications(edge: Edge, signal: AbortSignal): Answer | ((response
     response.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
     return true
   })
-  if (leave === null) return { status: 204, contentType: 'text/event-stream', body: '', headers: { 'Cache-Control': 'no-cache' } }
+  if (unsubscribe === null) return { status: 204, contentType: 'text/event-stream', body: '', headers: { 'Cache-Control': 'no-cache' } }
   return (opened) =>
     new Promise((resolve) => {
       opened.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' })
@@ -69,7 +69,7 @@ function liveNotifications(edge: Edge, signal: AbortSignal): Answer | ((response
       for (const notification of early) opened.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
       response = opened
       const end = (): void => {
-        leave()
+        unsubscribe()
         opened.end()
         resolve()
       }

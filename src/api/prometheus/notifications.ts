@@ -33,15 +33,15 @@ export class Notifications {
     const at = this.#list.findIndex((known) => known.text === text)
     if (at < 0) this.#list.push(notification)
     else this.#list[at] = notification
-    this.#tell(notification)
+    this.#notify(notification)
   }
 
   /** Removes a notification; subscribers receive it as inactive. */
   remove(text: string): void {
     const at = this.#list.findIndex((known) => known.text === text)
     if (at < 0) return
-    const [gone] = this.#list.splice(at, 1)
-    this.#tell({ ...gone!, active: false })
+    const [removed] = this.#list.splice(at, 1)
+    this.#notify({ ...removed!, active: false })
   }
 
   list(): readonly Notification[] {
@@ -63,7 +63,7 @@ export class Notifications {
     }
   }
 
-  #tell(notification: Notification): void {
+  #notify(notification: Notification): void {
     for (const take of this.#subscribers) {
       this.#sent.inc()
       if (!take(notification)) this.#dropped.inc()

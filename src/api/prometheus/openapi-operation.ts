@@ -20,14 +20,14 @@ export type Operation = Readonly<{
   description?: string
   /** If the route supports GET and POST, POST accepts them in a form too. Admin routes only accept them in the URL. */
   parameters?: readonly Parameter[]
-  /** The kind of answer: status 204 without a body, a stream, or JSON with the common structure. */
-  answer:
+  /** The kind of response: status 204 without a body, a stream, or JSON with the common structure. */
+  response:
     | Readonly<{ kind: 'json'; name: string; data: Schema }>
     | Readonly<{ kind: 'nothing' }>
     | Readonly<{ kind: 'lines' | 'protobuf' | 'events'; description: string }>
   /** The media types of the body, unless it is a form. */
   takes?: readonly string[]
-  /** Errors are answered as plain text. */
+  /** Errors are sent as plain text. */
   plainErrors?: boolean
   /** The route requires a feature that OpenAPI 3.1 can't describe. */
   since32?: boolean
@@ -48,7 +48,7 @@ export const timeParameter = (name: string, description: string, required = fals
   parameter(name, description, ref('Timestamp'), instant, required)
 export const matchParameter = (description: string, required = false): Parameter =>
   parameter('match[]', description, listOf(text), ['up{job="node"}'], required)
-export const limitParameter = (what: string): Parameter => parameter('limit', `Most ${what} in the answer; 0: all.`, integer, 100)
+export const limitParameter = (what: string): Parameter => parameter('limit', `Most ${what} in the response; 0: all.`, integer, 100)
 
-/** @param name the name of the schema of the whole answer, as in Prometheus' document. @param data the schema of `data`. */
-export const json = (name: string, data: Schema): Operation['answer'] => ({ kind: 'json', name, data })
+/** @param name the name of the schema of the whole response, as in Prometheus' document. @param data the schema of `data`. */
+export const json = (name: string, data: Schema): Operation['response'] => ({ kind: 'json', name, data })

@@ -1,4 +1,4 @@
-// Schemas of answers for the OpenAPI document, equivalent to the types in protocols/http/prometheus-answers.ts. They have the same names as in Prometheus' document,
+// Schemas of responses for the OpenAPI document, equivalent to the types in protocols/http/prometheus-answers.ts. They have the same names as in Prometheus' document,
 // so that generated clients work with both servers.
 
 export type Schema = Readonly<Record<string, unknown>>
@@ -54,7 +54,7 @@ const ruleFields = {
   lastEvaluation: dateTime,
 }
 
-/** Schemas that several answers share, by the name in references. */
+/** Schemas that several responses share, by the name in references. */
 export const parts: Readonly<Record<string, Schema>> = {
   Error: described(
     record({ status: oneOfTexts('success', 'error'), errorType: text, error: text }),
@@ -251,6 +251,6 @@ export const parts: Readonly<Record<string, Schema>> = {
   Notification: record({ text, date: dateTime, active: flag }),
 }
 
-/** The body of a successful answer. */
+/** The body of a successful response. */
 export const envelope = (data: Schema): Schema =>
   record({ status: oneOfTexts('success', 'error'), data, 'warnings?': listOf(text), 'infos?': listOf(text) })

@@ -1,6 +1,6 @@
 // GET /api/v1/openapi.yaml: the description of the API, generated from the descriptions of the routes.
 import { stringify } from 'yaml'
-import type { Answer } from '../edge/envelope.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
 import type { ApiRoute, Operation, Parameter } from './openapi-operation.ts'
 import { envelope, parts, ref, text, type Schema } from './openapi-schemas.ts'
@@ -31,7 +31,7 @@ export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRou
   return {
     methods: ['GET'],
     path: `${prefix}/openapi.yaml`,
-    handler: ({ form }): Answer => {
+    handler: ({ form }): ApiResponse => {
       const wanted = form.first('openapi_version')
       const version: OpenApiVersion = wanted === '3.2' || wanted === '3.2.0' ? '3.2.0' : '3.1.0'
       let body = written.get(version)
@@ -56,7 +56,7 @@ function documentOf(version: OpenApiVersion, serverUrl: string, release: string,
   const paths: Record<string, Record<string, Schema>> = {}
   for (const { openapi, path, methods } of routes) {
     if (openapi === undefined || (openapi.since32 === true && version !== '3.2.0')) continue
-    if (openapi.answer.kind === 'json') bodies[openapi.answer.name] = envelope(openapi.answer.data)
+    if (openapi.response.kind === 'json') bodies[openapi.response.name] = envelope(openapi.response.data)
     paths[path.slice(prefix.length).replace(/:([a-z]+)/g, '{$1}')] = Object.fromEntries(
       methods.map((method) => [method.toLowerCase(), operationOf(openapi, methods, method, forms)]),
     )
@@ -99,14 +99,14 @@ function operationOf(operation: Operation, methods: readonly string[], method: s
   }
 }
 
-function parameterOf({ name, description, schema, example, required = false, in: place = 'query' }: Parameter): Schema {
+function parameterOf({ name, description, schema, example, required = false, in: location = 'query' }: Parameter): Schema {
   return {
     name,
-    in: place,
+    in: location,
     description,
     required,
     // for lists, the parameter is repeated
-    ...(place === 'query' && { explode: schema['type'] === 'array' }),
+    ...(location === 'query' && { explode: schema['type'] === 'array' }),
     schema,
     examples: { example: { value: example } },
   }
@@ -127,26 +127,29 @@ function formOf(parameters: readonly Parameter[]): Schema {
   }
 }
 
-function responsesOf({ answer, plainErrors = false }: Operation): Schema {
+function responsesOf({ response, plainErrors = false }: Operation): Schema {
   const failure = plainErrors
     ? { description: 'Refused or failed.', content: { 'text/plain': { schema: text } } }
     : { description: 'Refused or failed.', content: { 'application/json': { schema: ref('Error') } } }
-  switch (answer.kind) {
+  switch (response.kind) {
     case 'json':
-      return { '200': { description: 'Done.', content: { 'application/json': { schema: ref(answer.name) } } }, default: failure }
+      return { '200': { description: 'Done.', content: { 'application/json': { schema: ref(response.name) } } }, default: failure }
     case 'nothing':
       return { '204': { description: 'Done.' }, default: failure }
     case 'lines':
-      return { '200': { description: answer.description, content: { 'application/x-ndjson': { schema: text } } }, default: failure }
+      return { '200': { description: response.description, content: { 'application/x-ndjson': { schema: text } } }, default: failure }
     case 'protobuf':
       return {
-        '200': { description: answer.description, content: { 'application/x-protobuf': { schema: { type: 'string', format: 'binary' } } } },
+        '200': {
+          description: response.description,
+          content: { 'application/x-protobuf': { schema: { type: 'string', format: 'binary' } } },
+        },
         default: failure,
       }
     case 'events': {
       const data = { type: 'string', contentMediaType: 'application/json', contentSchema: ref('Notification') }
       const itemSchema = { type: 'object', properties: { data }, required: ['data'], additionalProperties: false }
-      return { '200': { description: answer.description, content: { 'text/event-stream': { itemSchema } } }, default: failure }
+      return { '200': { description: response.description, content: { 'text/event-stream': { itemSchema } } }, default: failure }
     }
   }
 }

@@ -46,7 +46,7 @@ export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUr
   routePrefix: '/',
   readTimeoutMs: 5 * 60_000,
   connectionsMax: 512,
-  answerBytesMax: 0,
+  responseBytesMax: 0,
   corsOrigin: '.*',
   enableLifecycle: false,
   enableAdminApi: false,

@@ -27,14 +27,11 @@ export function orderRoutes({ backend, options }: Edge): Route[] {
   const { targets, rules } = backend
   const targetOf = (form: Form): TargetAddress => ({ scrapePool: demanded(form, 'scrapePool'), scrapeUrl: form.first('scrapeUrl') })
   const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
-  const answerOfTargets = (
-    found: readonly ActiveTarget[],
-    { scrapePool, scrapeUrl }: TargetAddress,
-  ): Pick<TargetsData, 'activeTargets'> => {
+  const targetsData = (found: readonly ActiveTarget[], { scrapePool, scrapeUrl }: TargetAddress): Pick<TargetsData, 'activeTargets'> => {
     if (found.length > 0) return { activeTargets: found.map((target) => targetData(target, options)) }
     throw new PromhiveError('NOT_FOUND', `no target of pool ${quote(scrapePool)}${scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`}`)
   }
-  const answerOfGroups = (found: readonly RuleGroupStatus[], { name, file }: RuleGroupAddress): RulesData => {
+  const groupsData = (found: readonly RuleGroupStatus[], { name, file }: RuleGroupAddress): RulesData => {
     if (found.length > 0) return { groups: found.map((group) => groupData(group, group.rules, false)) }
     throw new PromhiveError('NOT_FOUND', `there is no rule group ${quote(name)}${file === '' ? '' : ` in a file ${file}`}`)
   }
@@ -45,12 +42,10 @@ export function orderRoutes({ backend, options }: Edge): Route[] {
     return found.length === 0 && forMs > 0 ? give(0) : found
   }
   return [
-    order('targets/scrape', async (form) => answerOfTargets(await targets.scrapeNow(targetOf(form)), targetOf(form))),
-    order('targets/pause', async (form) =>
-      answerOfTargets(await pause(form, (forMs) => targets.pause(targetOf(form), forMs)), targetOf(form)),
-    ),
-    order('rules/evaluate', async (form) => answerOfGroups(await rules.evaluateNow(groupOf(form)), groupOf(form))),
-    order('rules/pause', async (form) => answerOfGroups(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form))),
+    order('targets/scrape', async (form) => targetsData(await targets.scrapeNow(targetOf(form)), targetOf(form))),
+    order('targets/pause', async (form) => targetsData(await pause(form, (forMs) => targets.pause(targetOf(form), forMs)), targetOf(form))),
+    order('rules/evaluate', async (form) => groupsData(await rules.evaluateNow(groupOf(form)), groupOf(form))),
+    order('rules/pause', async (form) => groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form))),
   ]
 }
 

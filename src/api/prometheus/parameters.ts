@@ -110,7 +110,7 @@ export function booleanOf(text: string): boolean | null {
   return null
 }
 
-/** Thanos' parameter partial_response: whether the answer may omit samples that are currently unavailable. */
+/** Thanos' parameter partial_response: whether the response may omit samples that are currently unavailable. */
 export function partialResponseOf(form: Form): boolean {
   const text = form.first('partial_response')
   const given = text === '' ? true : booleanOf(text)

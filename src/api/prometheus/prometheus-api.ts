@@ -2,7 +2,7 @@
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
-import { type Answer, failure, failureOf, plain, plainError } from '../edge/envelope.ts'
+import { type ApiResponse, failure, failureOf, plain, plainError } from '../edge/envelope.ts'
 import type { Surface } from '../edge/routes.ts'
 import { type Api, type EdgeTools, startEdge } from '../edge/server.ts'
 import { adminRoutes } from './admin-routes.ts'
@@ -89,7 +89,7 @@ function prometheusSurface(edge: Edge): Surface {
   ])
   const routes = prometheusRoutes(edge)
   routes.push(openApiRoute(edge, routes))
-  const failed = (thrown: unknown, isApi: boolean): Answer => {
+  const failed = (thrown: unknown, isApi: boolean): ApiResponse => {
     if (isApi) return failureOf(thrown, logger)
     if (!(thrown instanceof PromhiveError)) logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
     return plainError(500, messageOf(thrown))

@@ -20,7 +20,7 @@ export type EdgeOf<B> = Readonly<{
   notifications: Notifications
   /** Null if remote write is disabled. */
   receiver: WriteReceiver | null
-  /** Aborts when the server begins to close, which must end all unlimited answers. */
+  /** Aborts when the server begins to close, which must end all open streams. */
   closing: AbortSignal
 }>
 

@@ -6,7 +6,7 @@ import { printGoDuration } from '../../model/go-duration.ts'
 import { type Labels, labelsToObject, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { formatSampleValue } from '../../model/number-text.ts'
-import { type Answer, noContent, success, successBytes } from '../edge/envelope.ts'
+import { type ApiResponse, noContent, success, successBytes } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import type { ApiRequest } from '../edge/routes.ts'
 import { type ApiRoute, json, limitParameter, type Operation, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
@@ -44,16 +44,16 @@ export type QueryOptions = Readonly<{
   query: string
   /** The client's timeout, in addition to the server's. Null for only the server's. */
   timeoutMs: number | null
-  /** The maximum number of series in the answer; 0 for no limit. If series are omitted, `truncated` is set. */
+  /** The maximum number of series in the response; 0 for no limit. If series are omitted, `truncated` is set. */
   limit: number
   /** Null for the server's default. */
   lookbackMs: number | null
   stats: 'none' | 'basic' | 'all'
   /** Null for the server's setting. */
   useStartTimestamps: boolean | null
-  /** Limits in addition to those of the server, 0 for none, and whether the answer contains the query's cost. Null without --enable-feature=query-cost. */
+  /** Limits in addition to those of the server, 0 for none, and whether the response contains the query's cost. Null without --enable-feature=query-cost. */
   cost: Readonly<{ seriesMax: number; samplesReadMax: number; durationMaxMs: number; isShown: boolean }> | null
-  /** In a hive: whether the answer may omit samples that no available node has, and contain a warning instead. If false, the query fails. Default: true. */
+  /** In a hive: whether the response may omit samples that no available node has, and contain a warning instead. If false, the query fails. Default: true. */
   partialResponse?: boolean
   origin: RequestOrigin
 }>
@@ -64,10 +64,10 @@ export type InstantQuery = QueryOptions & Readonly<{ timeMs: number }>
 export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>
 
 /**
- * The answer as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts, which are sent one after the other without changes.
+ * The response as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts, which are sent one after the other without changes.
  * The parts may be in pages that the worker needs back: after sending them, or if they are not needed, `releasePages` of src/base must be called.
  */
-export type QueryAnswer = Readonly<{
+export type QueryResponse = Readonly<{
   data: readonly Uint8Array[]
   truncated: boolean
   warnings: readonly string[]
@@ -75,8 +75,8 @@ export type QueryAnswer = Readonly<{
 }>
 
 export interface QueryBackend {
-  query(query: InstantQuery, signal: Cancellation): Promise<QueryAnswer>
-  queryRange(query: RangeQuery, signal: Cancellation): Promise<QueryAnswer>
+  query(query: InstantQuery, signal: Cancellation): Promise<QueryResponse>
+  queryRange(query: RangeQuery, signal: Cancellation): Promise<QueryResponse>
   /** Estimates what a query would read, without evaluating it. stepMs is 0 for an instant query. */
   cost(
     query: QueryOptions,
@@ -154,16 +154,16 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         id: 'query',
         summary: 'Value of an expression at one time',
         parameters: instantParameters,
-        answer: json('QueryOutputBody', ref('QueryData')),
+        response: json('QueryOutputBody', ref('QueryData')),
       },
       serverOnly: true,
       handler: async (request) => {
-        const { form, gone } = request
+        const { form, cancellation } = request
         const limit = limitOf(form)
         const timeMs = timeOr(form, 'time', clock.nowMs())
         const options = queryOptions(edge, request, limit)
-        const answer = await named('query', () => backend.queries.query({ ...options, timeMs }, gone))
-        return queryAnswer(answer, form.first('stats'))
+        const result = await named('query', () => backend.queries.query({ ...options, timeMs }, cancellation))
+        return queryResponse(result, form.first('stats'))
       },
     },
     {
@@ -176,18 +176,18 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         summary: 'Values of an expression over a range of time',
         description: 'At most 11,000 steps.',
         parameters: rangeParameters,
-        answer: json('QueryRangeOutputBody', ref('QueryData')),
+        response: json('QueryRangeOutputBody', ref('QueryData')),
       },
       serverOnly: true,
       handler: async (request) => {
-        const { form, gone } = request
+        const { form, cancellation } = request
         const limit = limitOf(form)
         const { startMs, endMs, stepMs } = rangeOf(form)
         const options = queryOptions(edge, request, limit)
-        const answer = await named('query', () =>
-          backend.queries.queryRange({ ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }, gone),
+        const result = await named('query', () =>
+          backend.queries.queryRange({ ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }, cancellation),
         )
-        return queryAnswer(answer, form.first('stats'))
+        return queryResponse(result, form.first('stats'))
       },
     },
     ...costRoutes(edge),
@@ -204,7 +204,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
           timeParameter('end', 'Default: the end.'),
           queryParameter('All its selectors count.'),
         ],
-        answer: json('QueryExemplarsOutputBody', listOf(ref('SeriesExemplars'))),
+        response: json('QueryExemplarsOutputBody', listOf(ref('SeriesExemplars'))),
       },
       serverOnly: true,
       handler: async ({ form, signal }) => {
@@ -237,7 +237,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         id: 'format-query',
         summary: 'An expression, written over several lines',
         parameters: [queryParameter('The expression.')],
-        answer: json('FormatQueryOutputBody', text),
+        response: json('FormatQueryOutputBody', text),
       },
       serverOnly: true,
       handler: ({ form }) => named('query', () => success(backend.language.format(form.first('query')))),
@@ -251,7 +251,10 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         id: 'parse-query',
         summary: 'An expression as a syntax tree',
         parameters: [queryParameter('The expression.')],
-        answer: json('ParseQueryOutputBody', described({ type: 'object' }, 'A node of the syntax tree, whose fields depend on its type.')),
+        response: json(
+          'ParseQueryOutputBody',
+          described({ type: 'object' }, 'A node of the syntax tree, whose fields depend on its type.'),
+        ),
       },
       serverOnly: true,
       handler: ({ form }) => named('query', () => success(backend.language.tree(form.first('query')))),
@@ -284,11 +287,11 @@ function costRoutes(edge: Edge): ApiRoute[] {
     serverOnly: true,
     handler: async (request) => {
       if (!edge.options.enableQueryCost) throw new PromhiveError('NOT_FOUND', 'estimates need --enable-feature=query-cost')
-      const { form, gone } = request
+      const { form, cancellation } = request
       const limit = limitOf(form)
-      const asked = range(form)
+      const requested = range(form)
       const options = queryOptions(edge, request, limit)
-      const { estimate, warnings } = await named('query', () => backend.queries.cost(options, asked, gone))
+      const { estimate, warnings } = await named('query', () => backend.queries.cost(options, requested, cancellation))
       return success({ estimate }, [...warnings, ...statsWarnings(form.first('stats'))])
     },
   })
@@ -301,7 +304,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
         summary: 'What an expression at one time would read',
         description: estimating,
         parameters: instantParameters,
-        answer: json('QueryCostOutputBody', ref('QueryCostData')),
+        response: json('QueryCostOutputBody', ref('QueryCostData')),
       },
       (form) => {
         const timeMs = timeOr(form, 'time', clock.nowMs())
@@ -316,7 +319,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
         summary: 'What an expression over a range of time would read',
         description: estimating,
         parameters: rangeParameters,
-        answer: json('QueryCostOutputBody', ref('QueryCostData')),
+        response: json('QueryCostOutputBody', ref('QueryCostData')),
       },
       rangeOf,
     ),
@@ -411,9 +414,9 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
   return { seriesMax, samplesReadMax, durationMaxMs, isShown }
 }
 
-function queryAnswer(answer: QueryAnswer, stats: string): Answer {
-  const warnings = [...answer.warnings, ...(answer.truncated ? [truncated] : []), ...statsWarnings(stats)]
-  return successBytes(answer.data, warnings, answer.infos)
+function queryResponse(result: QueryResponse, stats: string): ApiResponse {
+  const warnings = [...result.warnings, ...(result.truncated ? [truncated] : []), ...statsWarnings(stats)]
+  return successBytes(result.data, warnings, result.infos)
 }
 
 function statsWarnings(stats: string): readonly string[] {

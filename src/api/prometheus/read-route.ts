@@ -1,4 +1,4 @@
-// POST /api/v1/read: remote read, answered with samples or chunks, depending on the client's first choice.
+// POST /api/v1/read: remote read, which responds with samples or chunks, depending on the client's first choice.
 import { chunkedContentType, encodeFrames } from '../../../protocols/remote/read-chunks.ts'
 import {
   decodeReadRequest,
@@ -43,7 +43,7 @@ export function readRoute(edge: Edge): ApiRoute {
       id: 'remote-read',
       summary: 'Remote read',
       takes: ['application/x-protobuf'],
-      answer: { kind: 'protobuf', description: 'A prometheus.ReadResponse of samples, compressed with snappy.' },
+      response: { kind: 'protobuf', description: 'A prometheus.ReadResponse of samples, compressed with snappy.' },
       plainErrors: true,
     },
     ownBody: true,
@@ -51,8 +51,8 @@ export function readRoute(edge: Edge): ApiRoute {
     handler: async ({ raw, signal }) => {
       queries.inc()
       try {
-        const askedMs = clock.monotonicMs()
-        const giveBack = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - askedMs) / 1000))
+        const startMs = clock.monotonicMs()
+        const giveBack = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
         try {
           const body = await readBody(raw, readRequestBytesMax)
           if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
@@ -114,7 +114,7 @@ async function chunkFrames(
 ): Promise<Uint8Array[]> {
   const out: Uint8Array[] = []
   for (const [i, { startMs, endMs, matchers }] of queries.entries()) {
-    const query = { matchers: withoutExternal(matchers, external), startMs, endMs, bytesMax: options.answerBytesMax }
+    const query = { matchers: withoutExternal(matchers, external), startMs, endMs, bytesMax: options.responseBytesMax }
     const found = (await backend.series.chunks(query, signal)).map((one) => ({ ...one, labels: withExternal(one.labels, external) }))
     found.sort((a, b) => compareLabels(a.labels, b.labels))
     const frames = new ByteWriter(1 << 16)

@@ -60,7 +60,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
           ),
           parameter('group_next_token', 'The groupNextToken of the previous page; only with group_limit.', text, '3a5b…'),
         ],
-        answer: json('RulesOutputBody', ref('RuleDiscovery')),
+        response: json('RulesOutputBody', ref('RuleDiscovery')),
       },
       serverOnly: true,
       handler: async ({ form, query }) => {
@@ -110,7 +110,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         tag: 'alerts',
         id: 'alerts',
         summary: 'Alerts that are pending or firing',
-        answer: json('AlertsOutputBody', ref('AlertDiscovery')),
+        response: json('AlertsOutputBody', ref('AlertDiscovery')),
       },
       serverOnly: true,
       handler: async () => {
@@ -128,7 +128,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         tag: 'alerts',
         id: 'alertmanagers',
         summary: 'Alertmanagers alerts are sent to',
-        answer: json('AlertmanagersOutputBody', ref('AlertmanagerDiscovery')),
+        response: json('AlertmanagersOutputBody', ref('AlertmanagerDiscovery')),
       },
       serverOnly: true,
       handler: async () => {

@@ -162,9 +162,9 @@ type Ways = Float64Array
  * which do not contribute to the score.
  */
 export function expressionScorer(expression: SearchExpression, search: Omit<SearchTerms, 'terms'>): Scorer {
-  const ways = compile(expression, search)
+  const match = compile(expression, search)
   return (value) => {
-    const found = ways(search.caseSensitive ? value : value.toLowerCase())
+    const found = match(search.caseSensitive ? value : value.toLowerCase())
     let best: number | null = null
     for (let count = 1; count < found.length; count++) if (found[count]! >= 0) best = Math.max(best ?? 0, found[count]! / count)
     return best

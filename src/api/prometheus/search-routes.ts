@@ -69,7 +69,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         summary: 'Metric names that fit some words',
         description: searching,
         parameters: [...searchParameters, parameter('include_metadata', 'Whether results contain type, help and unit.', flag, true)],
-        answer: { kind: 'lines', description: lines },
+        response: { kind: 'lines', description: lines },
       },
       compress: false,
       handler: async (request) => {
@@ -94,7 +94,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         summary: 'Label names that fit some words',
         description: searching,
         parameters: searchParameters,
-        answer: { kind: 'lines', description: lines },
+        response: { kind: 'lines', description: lines },
       },
       compress: false,
       handler: async (request) => {
@@ -112,7 +112,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         summary: 'Values of a label that fit some words',
         description: searching,
         parameters: [parameter('label', 'The label.', text, 'job', true), ...searchParameters],
-        answer: { kind: 'lines', description: lines },
+        response: { kind: 'lines', description: lines },
       },
       compress: false,
       handler: async (request) => {
@@ -165,13 +165,14 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
     throw badRequest(`invalid sort_dir ${quote(sortDir)}: must be "asc" or "dsc"`)
   if (sortBy === 'score' && terms.length === 0 && expression === null)
     throw badRequest('sort_by=score requires search[] or search_expr to be set')
-  const most = options.searchLimitMax
-  let limit = most > 0 ? Math.min(limitDefault, most) : limitDefault
+  const limitMax = options.searchLimitMax
+  let limit = limitMax > 0 ? Math.min(limitDefault, limitMax) : limitDefault
   const limitText = form.first('limit')
   if (limitText !== '') {
     limit = integerOrNaN(limitText)
     if (!(limit > 0)) throw badRequest(`invalid limit ${quote(limitText)}: must be a positive integer`)
-    if (most > 0 && limit > most) throw badRequest(`limit ${limit} exceeds the configured maximum (${most}, see --web.search.max-limit)`)
+    if (limitMax > 0 && limit > limitMax)
+      throw badRequest(`limit ${limit} exceeds the configured maximum (${limitMax}, see --web.search.max-limit)`)
   }
   const batchText = form.first('batch_size')
   const batchSize = batchText === '' ? batchDefault : integerOrNaN(batchText)

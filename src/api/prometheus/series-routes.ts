@@ -7,14 +7,14 @@ import type { Histogram } from '../../model/histogram.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatcher } from '../../model/matching.ts'
-import { type Answer, successBytes } from '../edge/envelope.ts'
+import { type ApiResponse, successBytes } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import { defaultRange } from './default-range.ts'
 import { type ApiRoute, json, limitParameter, matchParameter, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
 import { listOf, ref, text } from './openapi-schemas.ts'
 import { invalidParameter, limitOf, maxTimeMs, minTimeMs, partialResponseOf, timeOr } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
-import { type Found, type QueryAnswer, type QueryLanguage, truncated } from './query-routes.ts'
+import { type Found, type QueryResponse, type QueryLanguage, truncated } from './query-routes.ts'
 
 /** A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors, everything does. Ranges include both ends. */
 export type SeriesQuery = Readonly<{
@@ -35,7 +35,7 @@ export interface SeriesBackend {
   /** Sorted. */
   labelValues(name: string, query: SeriesQuery, signal: Cancellation): Promise<Found<string>>
   /** A JSON array of at most `limit` texts, sorted, or of unique label sets. */
-  listed(query: ListQuery, signal: Cancellation): Promise<QueryAnswer>
+  listed(query: ListQuery, signal: Cancellation): Promise<QueryResponse>
   /** The newest sample of every series in the range, without stale series. */
   latest(query: SeriesQuery, signal: Cancellation): Promise<LatestSamples>
   /** Raw samples for remote read, with series sorted by labels and samples by time. Throws TOO_LARGE if there are more than `samplesMax` samples. */
@@ -87,12 +87,12 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
         id: 'labels',
         summary: 'Label names',
         parameters: [...rangeParameters, matchParameter('Only of series that fit one of these selectors.'), limitParameter('names')],
-        answer: json('LabelsOutputBody', listOf(text)),
+        response: json('LabelsOutputBody', listOf(text)),
       },
       serverOnly: true,
-      handler: async ({ form, gone }) => {
+      handler: async ({ form, cancellation }) => {
         const { query, warnings } = seriesQuery(edge, form)
-        return listAnswer(await backend.series.listed({ ...query, kind: 'labelNames', name: '' }, gone), warnings)
+        return listResponse(await backend.series.listed({ ...query, kind: 'labelNames', name: '' }, cancellation), warnings)
       },
     },
     {
@@ -108,15 +108,15 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
           matchParameter('Only of series that fit one of these selectors.'),
           limitParameter('values'),
         ],
-        answer: json('LabelValuesOutputBody', listOf(text)),
+        response: json('LabelValuesOutputBody', listOf(text)),
       },
       serverOnly: true,
-      handler: async ({ form, gone, parameters }) => {
+      handler: async ({ form, cancellation, parameters }) => {
         const given = parameters['name'] ?? ''
         const name = unescapeName(given, 'values')
         if (name === '' || !name.isWellFormed() || name.includes('\ufffd')) throw badRequest(`invalid label name: ${quote(name)}`)
         const { query, warnings } = seriesQuery(edge, form)
-        return listAnswer(await backend.series.listed({ ...query, kind: 'labelValues', name }, gone), warnings)
+        return listResponse(await backend.series.listed({ ...query, kind: 'labelValues', name }, cancellation), warnings)
       },
     },
   ]
@@ -137,14 +137,14 @@ export function seriesRoute(edge: Edge): ApiRoute {
         matchParameter('The series: those that fit one of these selectors.', true),
         limitParameter('series'),
       ],
-      answer: json('SeriesOutputBody', listOf(ref('Labels'))),
+      response: json('SeriesOutputBody', listOf(ref('Labels'))),
     },
     serverOnly: true,
-    handler: async ({ form, gone }) => {
+    handler: async ({ form, cancellation }) => {
       form.demand()
       if (form.all('match[]').length === 0) throw badRequest('no match[] parameter provided')
       const { query, warnings } = seriesQuery(edge, form, true)
-      return listAnswer(await backend.series.listed({ ...query, kind: 'series', name: '' }, gone), warnings)
+      return listResponse(await backend.series.listed({ ...query, kind: 'series', name: '' }, cancellation), warnings)
     },
   }
 }
@@ -178,6 +178,6 @@ function seriesQuery(
   }
 }
 
-function listAnswer({ data, truncated: cut, warnings, infos }: QueryAnswer, more: readonly string[]): Answer {
+function listResponse({ data, truncated: cut, warnings, infos }: QueryResponse, more: readonly string[]): ApiResponse {
   return successBytes(data, [...warnings, ...(cut ? [truncated] : []), ...more], infos)
 }

@@ -90,7 +90,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-config',
         summary: 'The configuration in use, secrets hidden',
-        answer: json('StatusConfigOutputBody', ref('StatusConfigData')),
+        response: json('StatusConfigOutputBody', ref('StatusConfigData')),
       },
       handler: () => success({ yaml: status.configYaml() }),
     },
@@ -101,7 +101,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-runtimeinfo',
         summary: 'The process',
-        answer: json('StatusRuntimeInfoOutputBody', ref('RuntimeInfo')),
+        response: json('StatusRuntimeInfoOutputBody', ref('RuntimeInfo')),
       },
       handler: async () => {
         const info = await status.runtimeInfo()
@@ -130,7 +130,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-buildinfo',
         summary: 'The version',
-        answer: json('StatusBuildInfoOutputBody', ref('PrometheusVersion')),
+        response: json('StatusBuildInfoOutputBody', ref('PrometheusVersion')),
       },
       handler: () => success(status.buildInfo()),
     },
@@ -141,7 +141,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-flags',
         summary: 'Command-line flags',
-        answer: json('StatusFlagsOutputBody', mapOf(text)),
+        response: json('StatusFlagsOutputBody', mapOf(text)),
       },
       handler: () => success(status.flags()),
     },
@@ -153,7 +153,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         id: 'status-tsdb',
         summary: 'Content of the heads, and the names and labels with the most series',
         parameters: [parameter('limit', 'Entries in each list. Default: 10.', integer, 10)],
-        answer: json('StatusTSDBOutputBody', ref('TSDBStatus')),
+        response: json('StatusTSDBOutputBody', ref('TSDBStatus')),
       },
       serverOnly: true,
       handler: async ({ form, signal }) => {
@@ -188,7 +188,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         tag: 'status',
         id: 'status-tsdb-blocks',
         summary: 'The blocks',
-        answer: json('StatusTSDBBlocksOutputBody', ref('StatusTSDBBlocksData')),
+        response: json('StatusTSDBBlocksOutputBody', ref('StatusTSDBBlocksData')),
       },
       serverOnly: true,
       handler: async () => success({ blocks: await status.blocks() }),
@@ -200,7 +200,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-walreplay',
         summary: 'Progress of replaying the log, also available while the server starts',
-        answer: json('StatusWALReplayOutputBody', ref('StatusWALReplayData')),
+        response: json('StatusWALReplayOutputBody', ref('StatusWALReplayData')),
       },
       needsReady: false,
       compress: false,
@@ -216,7 +216,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
         parameters: [
           parameter('metric_name_pattern', 'Only metrics whose whole name fits this regular expression.', text, 'prometheus_tsdb_.*'),
         ],
-        answer: json(
+        response: json(
           'StatusSelfMetricsOutputBody',
           listOf(described({ type: 'object' }, 'A metric family in the JSON form of its protobuf message.')),
         ),

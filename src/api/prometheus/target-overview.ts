@@ -1,11 +1,11 @@
 // /api/v1/targets/overview: a summary of many targets: how many are up, why others are not, and the worst targets. For a hundred thousand
-// targets, the answer of /api/v1/targets has 60 MB, and this one a few kilobytes.
+// targets, the response of /api/v1/targets has 60 MB, and this one a few kilobytes.
 import type { TargetsOverview } from '../../../protocols/http/prometheus-answers.ts'
 import { compareText, labelsToObject, type Labels } from '../../model/labels.ts'
 import type { ActiveTarget } from '../../../protocols/bus/status.ts'
 import { timeText } from './time-text.ts'
 
-/** The maximum number of targets in an answer, in total and per pool. Failing targets come first. */
+/** The maximum number of targets in a response, in total and per pool. Failing targets come first. */
 const targetsMax = 1_000
 const ofPoolMax = 200
 const reasonsMax = 10

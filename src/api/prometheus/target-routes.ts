@@ -63,7 +63,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
           parameter('limit_per_metric', 'Most different entries of one metric.', integer, 10),
           parameter('metric', 'Only of this metric.', text, 'http_requests_total'),
         ],
-        answer: json('MetadataOutputBody', mapOf(listOf(ref('Metadata')))),
+        response: json('MetadataOutputBody', mapOf(listOf(ref('Metadata')))),
       },
       handler: async ({ form }) => {
         const limit = countOf(form, 'limit')
@@ -93,7 +93,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
         tag: 'targets',
         id: 'get-scrape-pools',
         summary: 'Names of the scrape pools',
-        answer: json('ScrapePoolsOutputBody', ref('ScrapePoolsDiscovery')),
+        response: json('ScrapePoolsOutputBody', ref('ScrapePoolsDiscovery')),
       },
       handler: async () => success({ scrapePools: [...(await targets.scrapePools())].sort(compareText) }),
     },
@@ -105,7 +105,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
         id: 'get-scrape-pool-config',
         summary: 'The configuration of a scrape pool',
         parameters: [parameter('scrapePool', 'The pool.', text, 'node', true)],
-        answer: json('ScrapePoolConfigOutputBody', ref('ScrapePoolConfigData')),
+        response: json('ScrapePoolConfigOutputBody', ref('ScrapePoolConfigData')),
       },
       handler: async ({ form }) => {
         const pool = demanded(form, 'scrapePool')
@@ -123,7 +123,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
           parameter('scrapePool', 'Only of this pool.', text, 'node'),
           parameter('state', 'Default: any.', oneOfTexts('active', 'dropped', 'any'), 'active'),
         ],
-        answer: json('TargetsOutputBody', ref('TargetDiscovery')),
+        response: json('TargetsOutputBody', ref('TargetDiscovery')),
       },
       handler: async ({ query }) => {
         const form = urlForm(query)
@@ -156,7 +156,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
           parameter('health', 'Only of these; counts are those of all.', listOf(oneOfTexts('up', 'down', 'unknown')), ['down']),
           parameter('search', 'Only those that have these words in labels, address or error.', text, 'db'),
         ],
-        answer: json('TargetsOverviewOutputBody', ref('TargetsOverview')),
+        response: json('TargetsOverviewOutputBody', ref('TargetsOverview')),
       },
       handler: async ({ form }) =>
         success(
@@ -174,7 +174,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
         tag: 'targets',
         id: 'get-targets-discovery',
         summary: 'Sections of service discovery that find nothing new, and why',
-        answer: json('DiscoveryTroublesOutputBody', listOf(ref('DiscoveryTrouble'))),
+        response: json('DiscoveryTroublesOutputBody', listOf(ref('DiscoveryTrouble'))),
       },
       handler: async () => {
         const data: DiscoveryTroublesData = (await targets.discoveryTroubles()).map(({ of, set, mechanism, reason, sinceMs }) => ({
@@ -199,7 +199,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
           parameter('metric', 'Only of this metric.', text, 'http_requests_total'),
           parameter('limit', 'Targets are added until the answer has this number of entries.', integer, 10),
         ],
-        answer: json('TargetMetadataOutputBody', listOf(ref('MetricMetadata'))),
+        response: json('TargetMetadataOutputBody', listOf(ref('MetricMetadata'))),
       },
       handler: async ({ form }) => {
         const limit = countOf(form, 'limit')
@@ -229,7 +229,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
           parameter('scrapePool', 'The pool.', text, 'node', true),
           parameter('labels', 'Discovered labels, as a JSON object.', text, '{"__address__":"localhost:9100"}', true),
         ],
-        answer: json('TargetRelabelStepsOutputBody', ref('RelabelStepsResponse')),
+        response: json('TargetRelabelStepsOutputBody', ref('RelabelStepsResponse')),
       },
       handler: async ({ form }) => {
         const pool = demanded(form, 'scrapePool')

@@ -1,4 +1,4 @@
-// Formats times in answers like Go's time.Time: RFC 3339 in UTC. Does not use the Date object.
+// Formats times in responses like Go's time.Time: RFC 3339 in UTC. Does not use the Date object.
 import { calendarDay, daysOf } from '../../base/calendar.ts'
 
 /** Go's zero time, which means "never". */

@@ -32,7 +32,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
         summary: 'Remote write, versions 1 and 2',
         description: 'Needs --web.enable-remote-write-receiver.',
         takes: ['application/x-protobuf'],
-        answer: { kind: 'nothing' },
+        response: { kind: 'nothing' },
         plainErrors: true,
       },
       ownBody: true,
@@ -68,7 +68,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
             summary: 'Metrics of OpenTelemetry',
             description: 'Needs --web.enable-otlp-receiver.',
             takes: ['application/x-protobuf', 'application/json'],
-            answer: { kind: 'protobuf', description: 'An ExportMetricsServiceResponse.' },
+            response: { kind: 'protobuf', description: 'An ExportMetricsServiceResponse.' },
             plainErrors: true,
           } satisfies Operation,
         }),
@@ -77,9 +77,9 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
       handler: async ({ raw, header }) => {
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
         const outcome = await receiveOtlp(edge, raw, contentType, header('content-encoding').toLowerCase())
-        const { contentType: answerType, body } = otlpAnswer(outcome, contentType)
+        const { contentType: responseType, body } = otlpAnswer(outcome, contentType)
         const headers: Record<string, string> = outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
-        return { status: outcome.status, contentType: answerType, body: typeof body === 'string' ? body : [body], headers }
+        return { status: outcome.status, contentType: responseType, body: typeof body === 'string' ? body : [body], headers }
       },
     },
   ]

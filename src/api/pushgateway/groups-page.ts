@@ -1,6 +1,6 @@
 // The page with all groups, their metrics, and buttons to delete them. All pushed text is escaped.
 import { createHash } from 'node:crypto'
-import type { Answer } from '../edge/envelope.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
 import { labelsToObject } from '../../model/labels.ts'
 import { escapeHtml } from '../edge/escape-html.ts'
 import { groupsScript } from './groups-script.ts'
@@ -24,7 +24,7 @@ export function groupsPage(
   groups: readonly GroupView[],
   status: Readonly<{ build_information: Readonly<Record<string, string>>; flags: Readonly<Record<string, string>>; start_time: string }>,
   externalPath: string,
-): Answer {
+): ApiResponse {
   const body = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Pushgateway</title><style>${style}</style></head>
 <body><main><h1>Pushgateway</h1>

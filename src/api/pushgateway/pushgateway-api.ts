@@ -12,7 +12,7 @@ import {
   type PushedFamily,
 } from '../../../protocols/exposition/families.ts'
 import { preflightRoute } from '../edge/cross-origin.ts'
-import { plain, plainError, success, type Answer } from '../edge/envelope.ts'
+import { plain, plainError, success, type ApiResponse } from '../edge/envelope.ts'
 import type { ApiRequest, Route, Surface } from '../edge/routes.ts'
 import { groupJson, type GroupView } from './group-json.ts'
 import { groupsPage } from './groups-page.ts'
@@ -69,7 +69,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     quantiles,
     ['method'],
   )
-  const push = async (request: ApiRequest): Promise<Answer> => {
+  const push = async (request: ApiRequest): Promise<ApiResponse> => {
     const startMs = monotonicMs()
     const method = request.method.toLowerCase()
     const body = await readPush(request.raw, options.utf8Names)
@@ -82,9 +82,9 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       durations.labels(method).observe((monotonicMs() - startMs) / 1000)
     }
   }
-  const remove = async (request: ApiRequest): Promise<Answer> =>
+  const remove = async (request: ApiRequest): Promise<ApiResponse> =>
     (await backend.delete(partsOf(request))) === null ? plainError(404, '404 page not found') : { status: 202, contentType: '', body: '' }
-  const scrape = async ({ header }: ApiRequest): Promise<Answer> => {
+  const scrape = async ({ header }: ApiRequest): Promise<ApiResponse> => {
     const { kind, contentType, escaping } = negotiate(header('accept'))
     const own = writeFamilies(await tools.gather(), 'text')
     const pushed = backend.gather().map((family) => escapeFamily(family, escaping))
@@ -96,8 +96,8 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     ...quiet, methods, path, label, handler, ...more,
   }) // prettier-ignore
   const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
-  const page = (): Answer => groupsPage(backend.groups(), backend.status(), externalPath)
-  const quit = (): Answer => {
+  const page = (): ApiResponse => groupsPage(backend.groups(), backend.status(), externalPath)
+  const quit = (): ApiResponse => {
     if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
     backend.quit()
     return plain(200, 'Requesting termination... Goodbye!')

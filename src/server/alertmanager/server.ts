@@ -151,7 +151,7 @@ export class AlertmanagerServer {
         // Prometheus closes idle connections after five minutes. If they were closed earlier here, it could lose alerts that it sends at that moment
         readTimeoutMs: 6 * 60_000,
         connectionsMax: 0,
-        answerBytesMax: 0,
+        responseBytesMax: 0,
         http2WithoutTls: true,
       },
       (closing) =>

@@ -12,7 +12,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memoryBy
     routePrefix,
     readTimeoutMs: flags['web.read-timeout'],
     connectionsMax: flags['web.max-connections'],
-    answerBytesMax: Math.min(1 << 30, memoryBytesMax / 4),
+    responseBytesMax: Math.min(1 << 30, memoryBytesMax / 4),
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],
     enableAdminApi: flags['web.enable-admin-api'],

@@ -1,6 +1,6 @@
 // Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask Thanos' querier for `cluster="eu"` go on as they are.
 // Rules, federation and remote read see what is stored, as in Prometheus.
-import type { Found, QueryAnswer, QueryBackend } from '../../api/prometheus/query-routes.ts'
+import type { Found, QueryResponse, QueryBackend } from '../../api/prometheus/query-routes.ts'
 import type { ListQuery, SeriesBackend, SeriesQuery } from '../../api/prometheus/series-routes.ts'
 import { releasePages } from '../../base/shared-pages.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -47,7 +47,7 @@ export function labelledSeries(backend: SeriesBackend, external: () => Labels): 
     const lacking = await backend.labelNames({ ...query, matchers: matchers.map((one) => [...one, absent]), limit: 1 }, signal)
     return { values: distinctTexts([...values, ...(lacking.values.length === 0 ? [] : [own])]), warnings }
   }
-  const listed = async (query: ListQuery, signal: Cancellation): Promise<QueryAnswer> => {
+  const listed = async (query: ListQuery, signal: Cancellation): Promise<QueryResponse> => {
     const { kind, name, limit } = query
     const out = new JsonBytes()
     if (kind !== 'series') {

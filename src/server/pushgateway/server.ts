@@ -59,7 +59,7 @@ export class PushgatewayServer {
         webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
         readTimeoutMs: 5 * 60_000,
         connectionsMax: 0,
-        answerBytesMax: 0,
+        responseBytesMax: 0,
       },
       () =>
         pushgatewaySurface(

@@ -104,7 +104,7 @@ export async function startAlertmanager(
       webConfig: more.webConfig ?? null,
       readTimeoutMs: 10_000,
       connectionsMax: 0,
-      answerBytesMax: 0,
+      responseBytesMax: 0,
       http2WithoutTls: true,
     },
     (closing) =>

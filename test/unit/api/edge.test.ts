@@ -152,7 +152,7 @@ describe('clients', () => {
     }))
 
   it.each(['gzip', 'identity'])('slow readers of large answers fill no memory: %s', (encoding) =>
-    withRig({ answerBytesMax: 20 << 20 }, async ({ url, backend }) => {
+    withRig({ responseBytesMax: 20 << 20 }, async ({ url, backend }) => {
       const part = new Uint8Array(256 << 10).map((_, i) => (i * 7919) >> 3)
       backend.answer = { ...backend.answer, data: Array.from({ length: 60 }, () => part) }
       const headers = { 'accept-encoding': encoding }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
 import { expect, it, vi } from 'vitest'
-import { plain, type Answer } from '../../../src/api/edge/envelope.ts'
+import { plain, type ApiResponse } from '../../../src/api/edge/envelope.ts'
 import type { ApiRequest } from '../../../src/api/edge/routes.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -15,10 +15,10 @@ const readTimeoutMs = 300_000
 /** A server of one path, whose handler a test may replace. */
 async function start(http2WithoutTls = true) {
   const clock = new VirtualClock()
-  const page = { handler: ({ raw }: ApiRequest): Answer | Promise<Answer> => plain(200, raw.httpVersion) }
+  const page = { handler: ({ raw }: ApiRequest): ApiResponse | Promise<ApiResponse> => plain(200, raw.httpVersion) }
   const route = { methods: ['GET', 'POST'], path: '/', handler: (request: ApiRequest) => page.handler(request), ownBody: true }
   const api = await startEdge(
-    { listenAddresses: ['127.0.0.1:0'], webConfig: null, readTimeoutMs, connectionsMax: 0, answerBytesMax: 0, http2WithoutTls },
+    { listenAddresses: ['127.0.0.1:0'], webConfig: null, readTimeoutMs, connectionsMax: 0, responseBytesMax: 0, http2WithoutTls },
     () => ({
       routes: [route],
       routePrefix: '/',
@@ -115,7 +115,7 @@ it('an idle connection is told to go; one that does not is cut', async () => {
 
 it('a request must arrive in time; its answer may take as long as the client is there', async () => {
   await using server = await start()
-  const answer = Promise.withResolvers<Answer>()
+  const answer = Promise.withResolvers<ApiResponse>()
   server.page.handler = ({ method, raw }) => (raw.resume(), method === 'GET' ? answer.promise : new Promise(() => {}))
   const { made, ask } = server.session()
   const [whole, half] = [ask(), ask({ ':method': 'POST' }, false)]
@@ -136,7 +136,7 @@ it('a request must arrive in time; its answer may take as long as the client is 
 
 it('when the server stops, requests under way are answered and others are not taken', async () => {
   const server = await start()
-  const answer = Promise.withResolvers<Answer>()
+  const answer = Promise.withResolvers<ApiResponse>()
   server.page.handler = () => answer.promise
   const { made, ask } = server.session()
   const { ended } = ask()

@@ -11,7 +11,7 @@ import { nodeClock } from '../../../src/ports/node/clock.ts'
 import { nodeCompute } from '../../../src/ports/node/compute.ts'
 import { nodeDisk } from '../../../src/ports/node/disk.ts'
 import { nodeRandom } from '../../../src/ports/node/random.ts'
-import type { QueryAnswer } from '../../../src/api/prometheus/query-routes.ts'
+import type { QueryResponse } from '../../../src/api/prometheus/query-routes.ts'
 import type { ListQuery, SeriesBackend } from '../../../src/api/prometheus/series-routes.ts'
 import { seriesBackend } from '../../../src/server/prometheus/series-backend.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
@@ -43,7 +43,7 @@ const base = Math.ceil(1_700_000_000_000 / 7_200_000) * 7_200_000
 const all: Matcher[][] = []
 const everything = { matchers: all, startMs: -1e15, endMs: 1e15, limit: 0, name: '' }
 
-function parsed({ data }: QueryAnswer): unknown {
+function parsed({ data }: QueryResponse): unknown {
   const value: unknown = JSON.parse(Buffer.concat(data).toString())
   releasePages(data)
   return value

@@ -5,12 +5,12 @@ import { utf8Bytes } from '../../../base/bytes.ts'
 import { limits } from '../../../base/limits.ts'
 import { quote } from '../../../model/labels.ts'
 import type { MessageType, RpcMessage } from '../../../../protocols/rpc/schema.ts'
-import { plain, type Answer } from '../../edge/envelope.ts'
+import { plain, type ApiResponse } from '../../edge/envelope.ts'
 import { readBody } from '../../edge/read-body.ts'
 import type { ApiRequest, EdgeClock, Handler } from '../../edge/routes.ts'
 import type { Call, Calls, RpcLimits } from './calls.ts'
 import { frame, FrameReader, lastConnectFrame, trailersFrame, unpacked } from './frames.ts'
-import { clientTimeoutMs, grpcStatus, isPacked, otherWire, problemAnswer, readMessage, RpcProblem, rpcProblemOf, wireOf, writeMessage } from './wire.ts' // prettier-ignore
+import { clientTimeoutMs, grpcStatus, isPacked, otherWire, problemResponse, readMessage, RpcProblem, rpcProblemOf, wireOf, writeMessage } from './wire.ts' // prettier-ignore
 import type { Wire } from './wire.ts'
 
 export type Procedure = Readonly<{
@@ -28,7 +28,7 @@ export type Procedure = Readonly<{
 }>
 
 /** With HTTP/1, a client can't read replies before it has sent all messages, so it might wait forever. */
-const needsHttp2: Answer = { ...plain(505, ''), contentType: '', headers: { Connection: 'close' } }
+const needsHttp2: ApiResponse = { ...plain(505, ''), contentType: '', headers: { Connection: 'close' } }
 
 export function procedureHandler(procedure: Procedure, calls: Calls, most: RpcLimits): Handler {
   const isStream = procedure.kind !== 'unary'
@@ -40,8 +40,8 @@ export function procedureHandler(procedure: Procedure, calls: Calls, most: RpcLi
     const work = async <T>(serve: (call: Call) => Promise<T>): Promise<T> =>
       run((call) => {
         const leave = (): void => call.end(new RpcProblem('canceled', 'the client has gone'))
-        if (request.gone.aborted) leave()
-        else request.gone.addEventListener('abort', leave)
+        if (request.cancellation.aborted) leave()
+        else request.cancellation.addEventListener('abort', leave)
         const timeoutMs = clientTimeoutMs(request, wire)
         if (timeoutMs !== null) call.endAfter(timeoutMs)
         return serve(call)
@@ -50,13 +50,13 @@ export function procedureHandler(procedure: Procedure, calls: Calls, most: RpcLi
     try {
       return await work((call) => Promise.race([call.ended, replyTo(procedure, request, wire, call, most)]))
     } catch (thrown) {
-      return problemAnswer(wire, rpcProblemOf(thrown))
+      return problemResponse(wire, rpcProblemOf(thrown))
     }
   }
 }
 
 /** Answers a unary call of Connect, in which the bodies are the messages. */
-async function replyTo(procedure: Procedure, request: ApiRequest, wire: Wire, call: Call, most: RpcLimits): Promise<Answer> {
+async function replyTo(procedure: Procedure, request: ApiRequest, wire: Wire, call: Call, most: RpcLimits): Promise<ApiResponse> {
   const bytes = request.method === 'GET' ? askedMessage(request) : await sentMessage(request, most)
   if (most.readBytesMax > 0 && bytes.length > most.readBytesMax) {
     throw new RpcProblem('resource_exhausted', `message size ${bytes.length} is larger than configured max ${most.readBytesMax}`)
@@ -200,7 +200,7 @@ class Replies {
       const lines = Object.entries(status).map(([name, value]) => `${name.toLowerCase()}: ${value}\r\n`)
       await this.#write(await frame(trailersFrame, Buffer.from(lines.join('')), this.#isPacked))
     } else {
-      const { headers = {} } = problemAnswer(this.#wire, problem!)
+      const { headers = {} } = problemResponse(this.#wire, problem!)
       response.writeHead(200, headers)
     }
     const { stream } = response as { stream?: ServerHttp2Stream }

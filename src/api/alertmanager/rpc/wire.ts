@@ -3,7 +3,7 @@
 import { messageOf } from '../../../base/errors.ts'
 import { quote } from '../../../model/labels.ts'
 import type { MessageType, RpcMessage } from '../../../../protocols/rpc/schema.ts'
-import type { Answer } from '../../edge/envelope.ts'
+import type { ApiResponse } from '../../edge/envelope.ts'
 import type { ApiRequest } from '../../edge/routes.ts'
 
 /** The HTTP status and the gRPC status for each outcome of a call. */
@@ -56,7 +56,7 @@ export function wireOf({ method, form, header }: ApiRequest, isStream: boolean):
 }
 
 /** The answer to requests with an unsupported protocol. */
-export function otherWire(isStream: boolean): Answer {
+export function otherWire(isStream: boolean): ApiResponse {
   const types = [...wires.values()].filter((wire) => speaks(isStream, wire)).map(({ contentType }) => contentType)
   return { status: 415, contentType: '', body: '', headers: { 'Accept-Post': types.sort().join(', ') } }
 }
@@ -86,7 +86,7 @@ export function grpcStatus(problem: RpcProblem | null): Record<string, string> {
 }
 
 /** The answer for a call that fails without a message. */
-export function problemAnswer({ protocol, contentType }: Wire, problem: RpcProblem): Answer {
+export function problemResponse({ protocol, contentType }: Wire, problem: RpcProblem): ApiResponse {
   const { code, message } = problem
   if (protocol === 'connect') {
     return { status: codes[code][0], contentType: 'application/json', body: JSON.stringify({ code, message }) }

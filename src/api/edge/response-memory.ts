@@ -1,4 +1,4 @@
-// Limits the memory of all answers that wait for their clients, so that a few slow readers of large answers can't exhaust the machine's memory.
+// Limits the memory of all responses that wait for their clients, so that a few slow readers of large responses can't exhaust the machine's memory.
 import type { ServerResponse } from 'node:http'
 import type { Logger } from '../../base/logger.ts'
 import type { EdgeClock } from './routes.ts'
@@ -7,13 +7,13 @@ import type { EdgeClock } from './routes.ts'
 export type Progress = { takenBytes: number }
 type Held = Readonly<{ response: ServerResponse; bytes: number; sinceMs: number; progress: Progress }>
 
-/** Smaller answers are not counted, so probes and most queries are always answered. */
+/** Smaller responses are not counted, so probes and most queries always get their response. */
 const countedBytesMin = 1 << 20
 /** A reader is disconnected only after this time, and only if it reads fewer bytes per millisecond than the next limit. */
 const graceMs = 5_000
 const slowRateMax = 1_000
 
-export class AnswerMemory {
+export class ResponseMemory {
   readonly #bytesMax: number
   readonly #clock: EdgeClock
   readonly #logger: Logger
@@ -28,8 +28,8 @@ export class AnswerMemory {
   }
 
   /**
-   * Counts an answer until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a single answer may have any
-   * size. Returns null if there is still not enough memory: then the answer must be dropped.
+   * Counts a response until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a single response may have any
+   * size. Returns null if there is still not enough memory: then the response must be dropped.
    */
   hold(response: ServerResponse, bytes: number): Progress | null {
     const progress = { takenBytes: 0 }

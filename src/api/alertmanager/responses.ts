@@ -1,21 +1,21 @@
-// Answers of API v2 with the messages and formats of go-swagger, which its clients expect.
+// Responses of API v2 with the messages and formats of go-swagger, which its clients expect.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Labels } from '../../model/labels.ts'
 import { printMoment, type Moment } from '../../model/moment.ts'
-import type { Answer } from '../edge/envelope.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
 import type { EdgeClock } from '../edge/routes.ts'
 import { Turns } from './turns.ts'
 
 const contentType = 'application/json'
-/** Answers must not be cached. */
+/** Responses must not be cached. */
 const headers = { 'Cache-Control': 'no-store' }
 
-export function json(value: unknown, status = 200): Answer {
+export function json(value: unknown, status = 200): ApiResponse {
   return { status, contentType, body: [utf8Bytes(`${JSON.stringify(value)}\n`)], headers }
 }
 /** Prints the items of a list one by one as JSON. The rest of a long list is printed while the client reads the beginning. */
-export async function jsonList<T>(items: Iterable<T>, clock: EdgeClock, print: (item: T) => string): Promise<Answer> {
+export async function jsonList<T>(items: Iterable<T>, clock: EdgeClock, print: (item: T) => string): Promise<ApiResponse> {
   const pieces = listPieces(items, clock, print)
   const first = await pieces.next()
   const second = await pieces.next()
@@ -45,7 +45,7 @@ export function jsonPairs(pairs: Labels): string {
   return `${text}}`
 }
 
-export function empty(status = 200): Answer {
+export function empty(status = 200): ApiResponse {
   return { status, contentType, body: '', headers }
 }
 
@@ -69,8 +69,8 @@ export function wrongType(name: string, type: string, value: string, where = 'bo
   return new RequestProblem(422, `${name} in ${where} must be of type ${type}: ${JSON.stringify(value)}`, ofType)
 }
 
-/** The answer for an error of a handler; null if the error is a bug. */
-export function problemAnswer(thrown: unknown): Answer | null {
+/** The response for an error of a handler; null if the error is a bug. */
+export function problemResponse(thrown: unknown): ApiResponse | null {
   if (thrown instanceof RequestProblem) return json({ code: thrown.code, message: thrown.message }, thrown.status)
   if (!(thrown instanceof PromhiveError)) return null
   const status = { BAD_REQUEST: 400, NOT_FOUND: 404, TOO_LARGE: 413, UNAVAILABLE: 503 }[thrown.code as string] ?? 500

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { expect, it } from 'vitest'
-import { AnswerMemory, type Progress } from '../../../src/api/edge/answer-memory.ts'
+import { ResponseMemory, type Progress } from '../../../src/api/edge/response-memory.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 
 const mib = 1 << 20
@@ -16,7 +16,7 @@ class Response extends EventEmitter {
   }
 }
 function world(bytesMax: number) {
-  const memory = new AnswerMemory(bytesMax, clock, silentLogger)
+  const memory = new ResponseMemory(bytesMax, clock, silentLogger)
   return (bytes: number): { response: Response; progress: Progress | null } => {
     const response = new Response()
     return { response, progress: memory.hold(response as unknown as ServerResponse, bytes) }
