@@ -7,12 +7,18 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Compute, RunningWorker, WorkerEntry } from '../../src/ports/compute.ts'
 import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, ToHistory } from './protocol.ts'
 
-export type HistoryClientParts = Readonly<{ compute: Compute; entry: WorkerEntry; clock: Clock; logger: Logger; setup: HistorySetup }>
+export type HistoryClientDependencies = Readonly<{
+  compute: Compute
+  entry: WorkerEntry
+  clock: Clock
+  logger: Logger
+  setup: HistorySetup
+}>
 
 const restartMs = 5_000
 
 export class HistoryClient {
-  readonly #parts: HistoryClientParts
+  readonly #deps: HistoryClientDependencies
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>()
   #setup: HistorySetup
   #thread: Promise<RunningWorker>
@@ -21,9 +27,9 @@ export class HistoryClient {
   /** The result of the last listing; null before the first one. */
   status: HistoryStatus | null = null
 
-  constructor(parts: HistoryClientParts) {
-    this.#parts = parts
-    this.#setup = parts.setup
+  constructor(deps: HistoryClientDependencies) {
+    this.#deps = deps
+    this.#setup = deps.setup
     this.#thread = this.#start()
   }
 
@@ -59,7 +65,7 @@ export class HistoryClient {
   }
 
   #start(): Promise<RunningWorker> {
-    const { compute, entry } = this.#parts
+    const { compute, entry } = this.#deps
     const starting = compute.start(entry, this.#setup, (why) => this.#ended(why))
     starting.then(
       (thread) => thread.onMessage((message) => this.#take(message as FromHistory)),
@@ -69,7 +75,7 @@ export class HistoryClient {
   }
 
   #ended(why: string): void {
-    const { logger, clock } = this.#parts
+    const { logger, clock } = this.#deps
     const thrown = new PromhiveError('UNAVAILABLE', `the thread that reads the bucket has ended: ${why}`)
     for (const { reject } of this.#calls.values()) reject(thrown)
     if (this.#closed) return
@@ -88,7 +94,7 @@ export class HistoryClient {
         this.status = message.status
         return
       case 'log':
-        return this.#parts.logger[message.level](message.fields, message.message)
+        return this.#deps.logger[message.level](message.fields, message.message)
     }
   }
 }

@@ -5,7 +5,7 @@
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HiveWindow } from '../../src/history/window.ts'
 
-export type HiveShippingParts = Readonly<{
+export type HiveShippingDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs'>
   /** The length of a window. */
   rangeMs: number
@@ -35,7 +35,7 @@ const patienceMs = 30 * 60_000
 const patienceByRankMs = 10 * 60_000
 
 export class HiveShipping {
-  readonly #parts: HiveShippingParts
+  readonly #deps: HiveShippingDependencies
   /** Whether this node does the work of another one. */
   #standsIn = false
   /** End of the uploaded samples as last seen, when that was new, and the end of what this node uploaded last. */
@@ -45,9 +45,9 @@ export class HiveShipping {
   /** There are no samples in the windows between the end of the bucket's samples and this time. */
   #emptyUntilMs = -Infinity
 
-  constructor(parts: HiveShippingParts) {
-    this.#parts = parts
-    this.#progressMs = parts.clock.nowMs()
+  constructor(deps: HiveShippingDependencies) {
+    this.#deps = deps
+    this.#progressMs = deps.clock.nowMs()
   }
 
   /**
@@ -55,7 +55,7 @@ export class HiveShipping {
    * started without one.
    */
   async isAtWork(): Promise<boolean> {
-    const { clock, isOwn, rank, uploadedUntilMs } = this.#parts
+    const { clock, isOwn, rank, uploadedUntilMs } = this.#deps
     const untilMs = uploadedUntilMs()
     if (untilMs !== this.#seenUntilMs) {
       this.#seenUntilMs = untilMs
@@ -72,7 +72,7 @@ export class HiveShipping {
 
   /** Uploads all windows that are due, from oldest to newest. Throws errors of the bucket and the other nodes; the next call continues. */
   async run(): Promise<void> {
-    const { directory, list, collect, ship } = this.#parts
+    const { directory, list, collect, ship } = this.#deps
     let lastMs = -Infinity
     while ((await this.isAtWork()) && (await this.#next()) !== null) {
       // another node may have uploaded this window since the bucket was listed
@@ -100,26 +100,26 @@ export class HiveShipping {
   /** The time up to which no uploads are needed any more; −∞ if the bucket has no samples of this hive. */
   get #behindMs(): number {
     // windows that were found empty while the clock was ahead are still to come
-    const emptyUntilMs = this.#emptyUntilMs > this.#parts.clock.nowMs() ? -Infinity : this.#emptyUntilMs
-    return Math.max(emptyUntilMs, this.#parts.uploadedUntilMs())
+    const emptyUntilMs = this.#emptyUntilMs > this.#deps.clock.nowMs() ? -Infinity : this.#emptyUntilMs
+    return Math.max(emptyUntilMs, this.#deps.uploadedUntilMs())
   }
 
   #after(startMs: number): Readonly<{ startMs: number; endMs: number }> {
-    const { rangeMs } = this.#parts
+    const { rangeMs } = this.#deps
     return { startMs, endMs: (Math.floor(startMs / rangeMs) + 1) * rangeMs }
   }
 
   #dueMs({ endMs }: Readonly<{ endMs: number }>): number {
-    return endMs + this.#parts.rangeMs * restPart
+    return endMs + this.#deps.rangeMs * restPart
   }
 
   #isDue(window: Readonly<{ startMs: number; endMs: number }>): boolean {
-    return Number.isFinite(window.startMs) && this.#dueMs(window) <= this.#parts.clock.nowMs()
+    return Number.isFinite(window.startMs) && this.#dueMs(window) <= this.#deps.clock.nowMs()
   }
 
   /** The oldest window that is not in the bucket; null if it is not due. */
   async #next(): Promise<Readonly<{ startMs: number; endMs: number }> | null> {
-    const { rangeMs, oldestMs } = this.#parts
+    const { rangeMs, oldestMs } = this.#deps
     const behindMs = this.#behindMs
     // without samples, there is no oldest window
     const window = this.#after(behindMs === -Infinity ? Math.floor((await oldestMs()) / rangeMs) * rangeMs : behindMs)

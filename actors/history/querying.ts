@@ -13,7 +13,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Leaf } from '../../src/promql/engine.ts'
 import type { HistoryClient } from './client.ts'
 
-export type HistoryQueriesParts = Readonly<{
+export type HistoryQueriesDependencies = Readonly<{
   client: HistoryClient
   clock: Clock
   /** The time from which this server's storage has all its samples. */
@@ -46,18 +46,18 @@ const scrapedAgainMs = 60_000
 const localStartKeptMs = 10_000
 
 export class HistoryQueries {
-  readonly #parts: HistoryQueriesParts
+  readonly #deps: HistoryQueriesDependencies
   #localStart: Readonly<{ ms: number; askedMs: number }> | null = null
 
-  constructor(parts: HistoryQueriesParts) {
-    this.#parts = parts
+  constructor(deps: HistoryQueriesDependencies) {
+    this.#deps = deps
   }
 
   /** Returns null if this server's storage has all required samples. Throws QUERY_LIMIT and QUERY_CANCELED. */
   async read(leaves: readonly Leaf[], query: Query, signal: Cancellation): Promise<FromHistory | null> {
     const ownUntilMs = await this.#neededUntilMs(leaves)
     if (ownUntilMs === null) return null
-    const { client, samplesMax, downsampling } = this.#parts
+    const { client, samplesMax, downsampling } = this.#deps
     const selectors = leaves.map((leaf) => selectorOf(leaf, downsampling))
     const { series, missing, coarseUntilMs } = await client.call(
       'read',
@@ -79,7 +79,7 @@ export class HistoryQueries {
       resolutionMaxMs: Infinity,
       aggregate: 'average' as const,
     }))
-    const { client, samplesMax } = this.#parts
+    const { client, samplesMax } = this.#deps
     const { series, missing } = await client.call(
       'read',
       { selectors, ownUntilMs, samplesMax, timeoutMs: waitMsMax, labelsOnly: true },
@@ -96,7 +96,7 @@ export class HistoryQueries {
   ): Promise<Readonly<{ texts: readonly string[]; lacks: readonly string[] }>> {
     const ownUntilMs = await this.#neededUntilMs([{ startMs, endMs }])
     if (ownUntilMs === null) return { texts: [], lacks: [] }
-    const { texts, missing } = await this.#parts.client.call(
+    const { texts, missing } = await this.#deps.client.call(
       'labelTexts',
       { name, matchers, startMs, endMs, ownUntilMs, timeoutMs: waitMsMax },
       signal,
@@ -107,14 +107,14 @@ export class HistoryQueries {
   async #neededUntilMs(ranges: readonly TimeRange[]): Promise<number | null> {
     const startMs = ranges.reduce((start, range) => Math.min(start, range.startMs), Infinity)
     const localStartMs = await this.#localStartMs()
-    const othersEndMs = this.#parts.client.status?.othersEndMs ?? -Infinity
+    const othersEndMs = this.#deps.client.status?.othersEndMs ?? -Infinity
     return startMs < Math.max(localStartMs, othersEndMs) ? localStartMs : null
   }
 
   async #localStartMs(): Promise<number> {
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartKeptMs)
-      this.#localStart = { ms: await this.#parts.localStartMs(), askedMs: nowMs }
+      this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs }
     return this.#localStart.ms
   }
 }

@@ -16,7 +16,7 @@ export const broughtDirectory = (dataDirectory: string): string => `${dataDirect
 /** Name by which other nodes fetch these files; copies of shards have random names. */
 export const broughtCopy = 'brought'
 
-export type BroughtBlocksParts = Readonly<{
+export type BroughtBlocksDependencies = Readonly<{
   peers: Peers
   membership: Membership
   disk: Disk
@@ -33,23 +33,23 @@ const lookEveryMs = 2_000
 const deadlineMs = 3_600_000
 
 export class BroughtBlocks {
-  readonly #parts: BroughtBlocksParts
+  readonly #deps: BroughtBlocksDependencies
   readonly #directory: string
   readonly #telling = new Set<number>()
   #timer: Timer | null = null
   #stopped = false
 
-  constructor(parts: BroughtBlocksParts) {
-    this.#parts = parts
-    this.#directory = broughtDirectory(parts.dataDirectory)
-    if (!parts.disk.exists(this.#directory)) return
-    parts.give(broughtCopy, this.#directory, this.#files())
+  constructor(deps: BroughtBlocksDependencies) {
+    this.#deps = deps
+    this.#directory = broughtDirectory(deps.dataDirectory)
+    if (!deps.disk.exists(this.#directory)) return
+    deps.give(broughtCopy, this.#directory, this.#files())
     this.#look()
   }
 
   /** The files of the blocks, with the names by which other nodes fetch them. */
   #files(): CopiedFile[] {
-    const { disk } = this.#parts
+    const { disk } = this.#deps
     return filesBelow(disk, `${this.#directory}/blocks`).map((path) => ({
       name: path.slice(this.#directory.length + 1),
       bytes: disk.stat(path).sizeBytes,
@@ -58,7 +58,7 @@ export class BroughtBlocks {
 
   #look(): void {
     if (this.#stopped) return
-    const { membership, clock, disk, logger } = this.#parts
+    const { membership, clock, disk, logger } = this.#deps
     const nodes = membership.table.nodes.filter(({ state }) => state !== 'left').map(({ number }) => number)
     const missing = nodes.filter((node) => !disk.exists(this.#marker(node)))
     if (missing.length === 0) {
@@ -70,7 +70,7 @@ export class BroughtBlocks {
   }
 
   async #tell(node: number): Promise<void> {
-    const { membership, peers, disk, clock, logger } = this.#parts
+    const { membership, peers, disk, clock, logger } = this.#deps
     this.#telling.add(node)
     try {
       const { number } = membership
@@ -91,7 +91,7 @@ export class BroughtBlocks {
 
   /** Places the blocks in this node's own data directory, by hard links. */
   async #place(): Promise<void> {
-    const { disk, dataDirectory, onPlaced } = this.#parts
+    const { disk, dataDirectory, onPlaced } = this.#deps
     const unfinished = `${dataDirectory}/promhive/incoming/own`
     for (const name of disk.list(`${this.#directory}/blocks`)) {
       if (disk.exists(`${dataDirectory}/${name}`)) continue

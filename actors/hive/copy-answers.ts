@@ -13,7 +13,7 @@ import { settledMs, type Asked, type OwnCopies } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardCopies } from './shard-copies.ts'
 
-export type CopyAnswersParts = Readonly<{
+export type CopyAnswersDependencies = Readonly<{
   copies: Pick<ShardCopies, 'isInUse' | 'isMoving' | 'movesOf'>
   workers: StorageWorkers
   membership: Membership
@@ -34,29 +34,29 @@ const appliedLookMs = 5
 const lookWaitMs = 1_000
 
 export class CopyAnswers implements OwnCopies {
-  readonly #parts: CopyAnswersParts
+  readonly #deps: CopyAnswersDependencies
 
-  constructor(parts: CopyAnswersParts) {
-    this.#parts = parts
+  constructor(deps: CopyAnswersDependencies) {
+    this.#deps = deps
   }
 
   get quietMs(): number {
-    return this.#parts.hiveLog.unsureMs
+    return this.#deps.hiveLog.unsureMs
   }
 
   probe(): Promise<void> {
-    return this.#parts.hiveLog.refresh(0).then(
+    return this.#deps.hiveLog.refresh(0).then(
       () => {},
       () => {},
     )
   }
 
   lacks(kept: readonly KeptId[]): Promise<number[]> {
-    return showEarly(this.#parts.workers, { kind: 'early', records: [], after: kept })
+    return showEarly(this.#deps.workers, { kind: 'early', records: [], after: kept })
   }
 
   written(shard: number): number {
-    return this.#parts.hiveLog.written(shard)
+    return this.#deps.hiveLog.written(shard)
   }
 
   async ask<Q, A>(
@@ -65,7 +65,7 @@ export class CopyAnswers implements OwnCopies {
     { shards, offsets, isLookedUp, isPatient, isPartial = false }: Asked,
     signal?: Cancellation,
   ): Promise<A[]> {
-    const { copies, workers, membership, log } = this.#parts
+    const { copies, workers, membership, log } = this.#deps
     const { isCutOff } = membership
     // a node that is cut off misses other nodes' writes, so only callers that know this may use its copies
     if (isCutOff && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node has no contact to the servers of the hive')
@@ -98,7 +98,7 @@ export class CopyAnswers implements OwnCopies {
 
   /** Returns this node's knowledge, for a node that gets no answer from the servers. If this node gets none either, the end is the last record received or written here. */
   async look(shards: readonly number[], revision: number): Promise<PeerView> {
-    const { membership, workers, hiveLog, clock, hasCrashed } = this.#parts
+    const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isCutOff } = membership
     const kept = await hiveLog.newestKept(shards)
     const looks = shards.map(async (shard) => {
@@ -135,7 +135,7 @@ export class CopyAnswers implements OwnCopies {
    * shard's log: after a split, they answer for some logs long before others. A node that is cut off together with its server still hears its own beats.
    */
   #mayLack(shard: number): boolean {
-    const { membership, hiveLog, clock } = this.#parts
+    const { membership, hiveLog, clock } = this.#deps
     // a pause of the logs alone is normal where little is written, and a pause of beats alone means that another node was away
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
@@ -143,7 +143,7 @@ export class CopyAnswers implements OwnCopies {
 
   /** The end of a shard's log. If the servers do not answer, throws if another node could answer, else returns 0. */
   async #endOf(shard: number, isPatient: boolean): Promise<number> {
-    const { hiveLog } = this.#parts
+    const { hiveLog } = this.#deps
     try {
       return await hiveLog.endOf(shard)
     } catch (thrown) {
@@ -153,7 +153,7 @@ export class CopyAnswers implements OwnCopies {
   }
 
   async #untilApplied(shard: number, offset: number, waitMs: number): Promise<void> {
-    const { workers, clock } = this.#parts
+    const { workers, clock } = this.#deps
     for (const endMs = clock.monotonicMs() + waitMs; workers.appliedTo(shard) < offset;) {
       if (clock.monotonicMs() > endMs)
         throw new PromhiveError('UNAVAILABLE', `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offset} records here`, {

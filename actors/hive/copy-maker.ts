@@ -10,21 +10,21 @@ import type { CopiedFile, ShardCopy } from '../../protocols/bus/peer-message.ts'
 import { shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
 
-export type CopyMakerParts = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
+export type CopyMakerDependencies = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
 
 const partBytes = 4 << 20
 const deadlineMs = 30_000
 
 export class CopyMaker {
-  readonly #parts: CopyMakerParts
+  readonly #deps: CopyMakerDependencies
   /** When the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
   bytesFetched = 0
   /** Bytes of the copies that are being made, by shard. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
-  constructor(parts: CopyMakerParts) {
-    this.#parts = parts
+  constructor(deps: CopyMakerDependencies) {
+    this.#deps = deps
   }
 
   /**
@@ -39,7 +39,7 @@ export class CopyMaker {
     clear: () => Promise<void>,
     reusesBlocks = true,
   ): Promise<{ release: () => Promise<void>; until: number }> {
-    const { peers, disk, dataDirectory } = this.#parts
+    const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
     const { copy, files: all, until = 0 } = (await peers.ask(from, { kind: 'copy', shard }, deadlineMs)) as ShardCopy
     const reused = new Set<string>()
@@ -77,7 +77,7 @@ export class CopyMaker {
 
   /** Fetches the blocks that another node had before it joined the hive, except those that this node has already. */
   async bring(from: number, copy: string, files: readonly CopiedFile[]): Promise<void> {
-    const { disk, dataDirectory } = this.#parts
+    const { disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${copy}-${from}`
     const wanted = files.filter(({ name }) => !isHere(disk, dataDirectory, name))
     makeDurableDirectory(disk, `${directory}/blocks`)
@@ -87,7 +87,7 @@ export class CopyMaker {
   }
 
   async #file(directory: string, copy: string, { name, bytes }: CopiedFile, from: number, progress: { fetched: number }): Promise<void> {
-    const { peers, disk } = this.#parts
+    const { peers, disk } = this.#deps
     const path = `${directory}/${name}`
     if (disk.exists(path) && disk.stat(path).sizeBytes === bytes) {
       progress.fetched += bytes
@@ -114,7 +114,7 @@ export class CopyMaker {
 
   /** Waits as long as it takes to stay within `bytesPerSecond`. */
   async #pace(bytes: number): Promise<void> {
-    const { clock, bytesPerSecond } = this.#parts
+    const { clock, bytesPerSecond } = this.#deps
     this.bytesFetched += bytes
     const now = clock.monotonicMs()
     this.#paidMs = Math.max(now, this.#paidMs) + (bytes / bytesPerSecond) * 1000
@@ -123,14 +123,14 @@ export class CopyMaker {
 
   /** Removes files that an earlier copy of a shard may have left. */
   clear(shard: number): void {
-    const { disk, dataDirectory } = this.#parts
+    const { disk, dataDirectory } = this.#deps
     for (const name of blockNames(disk, dataDirectory))
       if (isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
     disk.remove(shardDirectory(dataDirectory, shard))
   }
 
   #place(shard: number, directory: string, reused: ReadonlySet<string>): void {
-    const { disk, dataDirectory } = this.#parts
+    const { disk, dataDirectory } = this.#deps
     for (const name of blockNames(disk, dataDirectory)) {
       if (!reused.has(name) && isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
     }
@@ -144,7 +144,7 @@ export class CopyMaker {
   }
 
   #placeBlocks(directory: string): void {
-    const { disk, dataDirectory } = this.#parts
+    const { disk, dataDirectory } = this.#deps
     for (const name of disk.list(`${directory}/blocks`)) {
       // another shard may have brought the same block of another program in the meantime
       if (!disk.exists(`${dataDirectory}/${name}`)) disk.rename(`${directory}/blocks/${name}`, `${dataDirectory}/${name}`)

@@ -8,7 +8,7 @@ import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Spool } from './spool.ts'
 
-export type EarlySenderParts = Readonly<{
+export type EarlySenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied'>
   workers: Pick<StorageWorkers, 'askOwner'>
   peers: Readonly<{ ask(node: number, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
@@ -31,19 +31,19 @@ type Shown = KeptId & Readonly<{ offset: number }>
 type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isSilent: boolean }
 
 export class EarlySender {
-  readonly #parts: EarlySenderParts
+  readonly #deps: EarlySenderDependencies
   readonly #lines = new Map<number, Line>()
   #timer: Timer | null = null
   #stopped = false
 
-  constructor(parts: EarlySenderParts) {
-    this.#parts = parts
+  constructor(deps: EarlySenderDependencies) {
+    this.#deps = deps
     this.#look()
   }
 
   /** Resolves when queries see all kept records of the shard, or after `patienceMs`. */
   async send(shard: number): Promise<void> {
-    const { membership, clock } = this.#parts
+    const { membership, clock } = this.#deps
     const shown = this.#holders(shard).flatMap((node) => {
       const delivered = this.#deliverTo(node)
       return membership.isAlive(node) && !this.#lines.get(node)!.isSilent ? [delivered] : []
@@ -61,12 +61,12 @@ export class EarlySender {
   }
 
   #holders(shard: number): number[] {
-    const { ready, partial = [] } = this.#parts.membership.table.rows[shard]!
+    const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
     return [...ready, ...partial]
   }
 
   #keptShards(): number[] {
-    const { membership, spool } = this.#parts
+    const { membership, spool } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
   }
 
@@ -78,7 +78,7 @@ export class EarlySender {
 
   #lookLater(): void {
     if (this.#stopped) return
-    this.#timer ??= this.#parts.clock.after(lookEveryMs, () => {
+    this.#timer ??= this.#deps.clock.after(lookEveryMs, () => {
       this.#timer = null
       this.#look()
     })
@@ -94,7 +94,7 @@ export class EarlySender {
   }
 
   async #deliver(node: number, line: Line): Promise<void> {
-    const { membership, clock } = this.#parts
+    const { membership, clock } = this.#deps
     line.isSending = true
     while (line.next !== null) {
       const { resolve } = line.next
@@ -117,7 +117,7 @@ export class EarlySender {
 
   /** Sends one request. @returns whether another one is needed. */
   async #sendSome(node: number, shown: Map<number, Shown>): Promise<boolean> {
-    const { spool, workers, peers, membership } = this.#parts
+    const { spool, workers, peers, membership } = this.#deps
     const shards = this.#keptShards().filter((shard) => this.#holders(shard).includes(node))
     if (shards.length === 0) return false
     const records: EarlyRequest['records'][number][] = []
@@ -146,7 +146,7 @@ export class EarlySender {
 }
 
 /** Has this node's storage workers show records to queries. @returns the shards without a copy, or whose copy lacks a record that `after` names. */
-export async function showEarly(workers: EarlySenderParts['workers'], { records, after = [] }: EarlyRequest): Promise<number[]> {
+export async function showEarly(workers: EarlySenderDependencies['workers'], { records, after = [] }: EarlyRequest): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(
     shards.map((shard) =>

@@ -6,32 +6,32 @@ import type { Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 
-export type FarewellsParts = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
+export type FarewellsDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 
 const lookEveryMs = 60_000
 const silentMsMin = 6 * 3_600_000
 
 export class Farewells {
-  readonly #parts: FarewellsParts
+  readonly #deps: FarewellsDependencies
   /** By node that has left the hive: wall time since when it is silent. */
   readonly #silent = new Map<number, number>()
   readonly #done = new Set<number>()
   #timer: Timer
 
-  constructor(parts: FarewellsParts) {
-    this.#parts = parts
+  constructor(deps: FarewellsDependencies) {
+    this.#deps = deps
     this.#timer = this.#later()
   }
 
   #later(): Timer {
-    return this.#parts.clock.after(lookEveryMs, () => {
+    return this.#deps.clock.after(lookEveryMs, () => {
       this.#timer = this.#later()
       void this.#look()
     })
   }
 
   async #look(): Promise<void> {
-    const { membership, clock } = this.#parts
+    const { membership, clock } = this.#deps
     const { nodes } = membership.table
     const isFirst = nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
     for (const { number, state } of nodes) {
@@ -49,7 +49,7 @@ export class Farewells {
 
   /** Starts of a node are numbered by their second: its last start was before it fell silent, and its next one will be later. */
   async #end(node: number, sinceMs: number): Promise<boolean> {
-    const { membership, send, clock } = this.#parts
+    const { membership, send, clock } = this.#deps
     const publisher = node * publisherEpochs + Math.ceil(sinceMs / 1000)
     for (const shard of membership.table.rows.keys()) {
       const { kind } = await send(shard, new WriteBatchBuilder().encode(clock.nowMs()), { publisher, sequence: 1 })

@@ -6,31 +6,31 @@ import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { GoneStatus } from '../../protocols/http/cluster-answers.ts'
 import type { Membership } from '../membership/membership.ts'
 
-export type GoneNewsParts = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
+export type GoneNewsDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
 
 /** New logs of all shards begin at about the same time: after this wait, one message reports all of them. */
 const quietMs = 10_000
 
 export class GoneNews {
-  readonly #parts: GoneNewsParts
+  readonly #deps: GoneNewsDependencies
   readonly #unwatch: () => void
   #toldMs: number
   #timer: Timer | null = null
 
-  constructor(parts: GoneNewsParts) {
-    this.#parts = parts
+  constructor(deps: GoneNewsDependencies) {
+    this.#deps = deps
     this.#toldMs = this.#newestMs
-    this.#unwatch = parts.membership.onChange(() => {
-      if (this.#newestMs > this.#toldMs) this.#timer ??= parts.clock.after(quietMs, () => this.#tell())
+    this.#unwatch = deps.membership.onChange(() => {
+      if (this.#newestMs > this.#toldMs) this.#timer ??= deps.clock.after(quietMs, () => this.#tell())
     })
   }
 
   get #newestMs(): number {
-    return goneOf(this.#parts.membership.table)?.toMs ?? 0
+    return goneOf(this.#deps.membership.table)?.toMs ?? 0
   }
 
   #tell(): void {
-    const { membership, logger } = this.#parts
+    const { membership, logger } = this.#deps
     const { table, number } = membership
     this.#timer = null
     this.#toldMs = Math.max(this.#toldMs, this.#newestMs)

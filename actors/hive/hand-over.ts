@@ -7,7 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { operations, type SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 
-export type HandOverParts = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
+export type HandOverDependencies = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
 
 /** The time range that is read at a time, for all series of a shard. */
 const spanMs = 60_000
@@ -19,7 +19,7 @@ export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: numbe
 
 /** Appends the samples after the record `offset`. Resolves when all are durable. @param isWanted stops if false. */
 export async function handOver(
-  { workers, appender, clock }: HandOverParts,
+  { workers, appender, clock }: HandOverDependencies,
   shard: number,
   offset: number,
   isWanted: () => boolean,

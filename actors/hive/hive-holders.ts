@@ -95,11 +95,11 @@ export class HiveHolders implements SeriesHolders {
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
 
-  constructor(parts: Readonly<{ membership: Membership; own: OwnCopies; peers: Peers; clock: Clock }>) {
-    this.#membership = parts.membership
-    this.#own = parts.own
-    this.#peers = parts.peers
-    this.#clock = parts.clock
+  constructor(deps: Readonly<{ membership: Membership; own: OwnCopies; peers: Peers; clock: Clock }>) {
+    this.#membership = deps.membership
+    this.#own = deps.own
+    this.#peers = deps.peers
+    this.#clock = deps.clock
     this.#membership.table.rows.forEach(({ ready }, shard) => {
       this.#firsts[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
       this.#copies[shard] = { ready, droppedMs: -Infinity }

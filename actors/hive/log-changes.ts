@@ -15,7 +15,7 @@ import type { Membership } from '../membership/membership.ts'
 import type { CopyPlace } from '../storage-shard/main/other-copies.ts'
 import type { Peers } from './peers.ts'
 
-export type LogChangesParts = Readonly<{
+export type LogChangesDependencies = Readonly<{
   membership: Membership
   log: SharedLog
   clock: Clock
@@ -53,16 +53,16 @@ const silentMsMax = 10_000
 const idleMsMax = 30_000
 
 export class LogChanges {
-  readonly #parts: LogChangesParts
+  readonly #deps: LogChangesDependencies
   #stopped = false
 
-  constructor(parts: LogChangesParts) {
-    this.#parts = parts
+  constructor(deps: LogChangesDependencies) {
+    this.#deps = deps
   }
 
   /** Resolves with the place where the copy continues, or null if it must be replaced. */
   async continueLog(shard: number, copy: CopyPlace): Promise<CopyPlace | null> {
-    const { membership, clock, logger } = this.#parts
+    const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
     for (let looks = 1; !this.#stopped; looks++) {
       if (membership.isCutOff) {
@@ -83,7 +83,7 @@ export class LogChanges {
 
   /** Like `continueLog`, but resolves with undefined if this is not known yet. */
   async #look(shard: number, copy: CopyPlace, { looks, waitedMs }: Waited): Promise<CopyPlace | null | undefined> {
-    const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#parts
+    const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
@@ -133,7 +133,7 @@ export class LogChanges {
    * @param base the offset after which the current log began: only records up to there can be lost; 0 if the log itself is lost.
    */
   async #gone(shard: number, row: TableRow, { offset }: CopyPlace, base: number): Promise<GoneRecords | undefined> {
-    const { membership, clock, ask, appliedTo, newestMs, isTorn } = this.#parts
+    const { membership, clock, ask, appliedTo, newestMs, isTorn } = this.#deps
     const { table, number } = membership
     const others = table.nodes.filter((node) => node.state !== 'left' && node.number !== number && membership.isAlive(node.number))
     const views = await Promise.allSettled(
@@ -148,16 +148,16 @@ export class LogChanges {
 
   /** Whether the current log reaches as far as each of its copies, and still has the next record for each. */
   async #isThere(shard: number, log: number, places: readonly CopyPlace[]): Promise<boolean> {
-    const { first, end } = await this.#parts.log.refresh(shard)
+    const { first, end } = await this.#deps.log.refresh(shard)
     const offsets = places.flatMap((one) => (one.log === log ? [one.offset] : []))
     return (
-      end >= Math.max(log - 1, largest(offsets)) && offsets.every((offset) => first <= offset + 1) && (await this.#parts.log.isThere(shard))
+      end >= Math.max(log - 1, largest(offsets)) && offsets.every((offset) => first <= offset + 1) && (await this.#deps.log.isThere(shard))
     )
   }
 
   /** How far the whole copies of other nodes are. `offsets`: by node, with partial copies and those that the table no longer names. */
   async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
-    const { membership, ask } = this.#parts
+    const { membership, ask } = this.#deps
     const { number, table } = membership
     const places: OtherPlace[] = []
     const offsets = new Map<number, number>()

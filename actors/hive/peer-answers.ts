@@ -13,7 +13,7 @@ import { filesBelow } from './copy-maker.ts'
 import type { OwnCopies } from './hive-holders.ts'
 import type { ShardCopies } from './shard-copies.ts'
 
-export type PeerAnswersParts = Readonly<{
+export type PeerAnswersDependencies = Readonly<{
   workers: StorageWorkers
   copies: Pick<ShardCopies, 'isInUse'>
   own: OwnCopies
@@ -44,14 +44,14 @@ const askable = new Map<string, Operation<unknown, unknown>>(
 const forgottenMs = 600_000
 
 export class PeerAnswers {
-  readonly #parts: PeerAnswersParts
+  readonly #deps: PeerAnswersDependencies
   readonly #given = new Map<string, Given>()
   readonly #startMs: number
 
-  constructor(parts: PeerAnswersParts) {
-    this.#parts = parts
-    this.#startMs = parts.clock.monotonicMs()
-    parts.disk.remove(this.#root)
+  constructor(deps: PeerAnswersDependencies) {
+    this.#deps = deps
+    this.#startMs = deps.clock.monotonicMs()
+    deps.disk.remove(this.#root)
   }
 
   /** Lets other nodes read these files, for as long as the directory exists. */
@@ -60,7 +60,7 @@ export class PeerAnswers {
   }
 
   get #root(): string {
-    return `${this.#parts.dataDirectory}/promhive/outgoing`
+    return `${this.#deps.dataDirectory}/promhive/outgoing`
   }
 
   async answer(request: PeerRequest, gone: Cancellation): Promise<unknown> {
@@ -68,13 +68,13 @@ export class PeerAnswers {
       case 'ask': {
         const operation = askable.get(request.operation)
         if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
-        return this.#parts.own.ask(operation, request.question, request, gone)
+        return this.#deps.own.ask(operation, request.question, request, gone)
       }
       case 'early':
-        return showEarly(this.#parts.workers, request)
+        return showEarly(this.#deps.workers, request)
       case 'cleanTombstones':
       case 'snapshot':
-        await this.#parts.obey(request)
+        await this.#deps.obey(request)
         return null
       case 'copy':
         return this.#copy(request.shard)
@@ -86,21 +86,21 @@ export class PeerAnswers {
         this.#release(request.copy)
         return null
       case 'bring':
-        await this.#parts.bring(request.files, request.from)
+        await this.#deps.bring(request.files, request.from)
         return null
       case 'base':
-        return this.#parts.baseOf(request.shard, request.before)
+        return this.#deps.baseOf(request.shard, request.before)
       case 'sent':
-        return this.#parts.sentOf(request.shard)
+        return this.#deps.sentOf(request.shard)
       case 'ping':
-        return this.#parts.clock.monotonicMs() - this.#startMs
+        return this.#deps.clock.monotonicMs() - this.#startMs
       case 'look':
-        return this.#parts.own.look(request.shards, request.revision)
+        return this.#deps.own.look(request.shards, request.revision)
     }
   }
 
   async #copy(shard: number): Promise<ShardCopy> {
-    const { workers, copies } = this.#parts
+    const { workers, copies } = this.#deps
     if (!copies.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)
     return { ...(await this.#newCopy((directory) => workers.askOwner(shard, operations.linkShard, { shard, directory }))), until }
@@ -108,7 +108,7 @@ export class PeerAnswers {
 
   /** Writes all samples of some shards in a window as blocks. */
   window({ shards, startMs, endMs }: WindowRequest): Promise<ShardCopy> {
-    const { own, disk, recordsKept } = this.#parts
+    const { own, disk, recordsKept } = this.#deps
     if (recordsKept() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsKept()} records of this node wait for the NATS servers`)
     return this.#newCopy(async (directory) => {
       if (shards.length === 0) return []
@@ -120,12 +120,12 @@ export class PeerAnswers {
 
   /** Moves the files of a copy to another directory of this node. */
   take(copy: string, directory: string): void {
-    this.#parts.disk.rename(this.#given.get(copy)!.directory, directory)
+    this.#deps.disk.rename(this.#given.get(copy)!.directory, directory)
     this.#given.delete(copy)
   }
 
   async #newCopy(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<ShardCopy> {
-    const { disk, random, clock } = this.#parts
+    const { disk, random, clock } = this.#deps
     for (const [copy, { usedMs }] of this.#given) if (clock.monotonicMs() - usedMs > forgottenMs) this.#release(copy)
     const copy = Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('')
     const directory = `${this.#root}/${copy}`
@@ -136,7 +136,7 @@ export class PeerAnswers {
   }
 
   #read({ copy, name, position, bytesMax }: Extract<PeerRequest, { kind: 'read' }>): Uint8Array {
-    const { disk, clock } = this.#parts
+    const { disk, clock } = this.#deps
     const given = this.#given.get(copy)
     if (given === undefined || !given.names.has(name)) throw new PromhiveError('NOT_FOUND', `the copy has no file ${name}`, { copy })
     given.usedMs = Math.max(given.usedMs, clock.monotonicMs())
@@ -153,6 +153,6 @@ export class PeerAnswers {
     const given = this.#given.get(copy)
     if (given === undefined) return
     this.#given.delete(copy)
-    this.#parts.disk.remove(given.directory)
+    this.#deps.disk.remove(given.directory)
   }
 }

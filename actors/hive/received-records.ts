@@ -12,7 +12,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../src/ports/disk.ts'
 import type { LogRecord } from '../../cluster/ports.ts'
 
-export type ReceivedRecordsParts = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
+export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
 /** For how long a record may be in the memory of this node alone; its writer keeps it for longer (hive-log.ts). */
 export const writeEveryMs = 100
@@ -36,7 +36,7 @@ type Written = { readonly path: string; readonly lasts: Map<number, number> }
 type Open = { readonly file: DiskFile; size: number; readonly written: Written }
 
 export class ReceivedRecords {
-  readonly #parts: ReceivedRecordsParts
+  readonly #deps: ReceivedRecordsDependencies
   /** The oldest first. */
   readonly #files: Written[] = []
   /** By shard: offset of the last record received, also before this start. */
@@ -54,9 +54,9 @@ export class ReceivedRecords {
   /** Whether the disk had no received records at this start. */
   readonly isNew: boolean
 
-  constructor(parts: ReceivedRecordsParts) {
-    this.#parts = parts
-    const { disk, directory } = parts
+  constructor(deps: ReceivedRecordsDependencies) {
+    this.#deps = deps
+    const { disk, directory } = deps
     makeDurableDirectory(disk, directory)
     for (const name of disk.list(directory)) {
       this.#number = Number.parseInt(name, 10)
@@ -70,9 +70,9 @@ export class ReceivedRecords {
   #lastsOf(path: string): Map<number, number> {
     const lasts = new Map<number, number>()
     try {
-      for (const { shard, offset } of entriesOf(this.#parts.disk.read(path))) lasts.set(shard, offset)
+      for (const { shard, offset } of entriesOf(this.#deps.disk.read(path))) lasts.set(shard, offset)
     } catch (thrown) {
-      this.#parts.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s copies received before this start')
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s copies received before this start')
     }
     return lasts
   }
@@ -96,7 +96,7 @@ export class ReceivedRecords {
   #writeLater(): void {
     if (this.#isWaiting) return
     this.#isWaiting = true
-    this.#parts.clock.after(this.#hasFailed ? retryMs : writeEveryMs, () => {
+    this.#deps.clock.after(this.#hasFailed ? retryMs : writeEveryMs, () => {
       this.#isWaiting = false
       void this.write()
     })
@@ -104,7 +104,7 @@ export class ReceivedRecords {
 
   /** Does the same as `write` a moment later, so that many callers can share one write. */
   writeSoon(): Promise<void> {
-    return (this.#soon ??= this.#parts.clock.sleep(writeSoonMs).then(() => {
+    return (this.#soon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
       this.#soon = null
       return this.write()
     }))
@@ -129,13 +129,13 @@ export class ReceivedRecords {
       open.size += part.length
       for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
         if (offset > (this.#saved.get(shard) ?? 0)) open.written.lasts.set(shard, offset)
-      if (open.size > (this.#parts.fileBytes ?? fileBytesDefault)) this.#end()
+      if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#end()
       this.#hasFailed = false
       part.length = partHeadBytes
     } catch (thrown) {
       // readers stop at a failed write, so the next one begins a new file
       this.#end()
-      if (!this.#hasFailed) this.#parts.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s copies of shards receive: only the NATS servers have them now') // prettier-ignore
+      if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s copies of shards receive: only the NATS servers have them now') // prettier-ignore
       this.#hasFailed = true
       // this part is written again, followed by the records that have arrived since
       part.raw(this.#next.written().subarray(partHeadBytes))
@@ -147,7 +147,7 @@ export class ReceivedRecords {
   }
 
   async #begin(): Promise<Open> {
-    const { disk, directory } = this.#parts
+    const { disk, directory } = this.#deps
     const path = `${directory}/${String(++this.#number).padStart(8, '0')}.records`
     const written = { path, lasts: new Map<number, number>() }
     const file = disk.open(path, 'create')
@@ -184,9 +184,9 @@ export class ReceivedRecords {
   #remove(written: Written): void {
     this.#files.splice(this.#files.indexOf(written), 1)
     try {
-      this.#parts.disk.remove(written.path)
+      this.#deps.disk.remove(written.path)
     } catch (thrown) {
-      this.#parts.logger.warn({ err: messageOf(thrown) }, 'Cannot remove records that are in a snapshot')
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot remove records that are in a snapshot')
     }
   }
 
@@ -204,7 +204,7 @@ export class ReceivedRecords {
     let next = from
     for (const { path, lasts } of this.#files.slice()) {
       if ((lasts.get(shard) ?? 0) < next) continue
-      for (const { shard: its, ...record } of entriesOf(this.#parts.disk.read(path))) {
+      for (const { shard: its, ...record } of entriesOf(this.#deps.disk.read(path))) {
         if (its !== shard || record.offset !== next) continue
         yield { ...record, bytes: record.bytes.slice() }
         next++

@@ -5,17 +5,17 @@ import type { Timer } from '../../src/ports/clock.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from '../remote-write/announced.ts'
-import { RemoteWrite, type KeptLog, type RemoteWriteParts } from '../remote-write/manager.ts'
+import { RemoteWrite, type KeptLog, type RemoteWriteDependencies } from '../remote-write/manager.ts'
 import { RemoteWriteMetrics } from '../remote-write/metrics.ts'
 import { PlacesFile, type PlacesKeeper } from '../remote-write/places-file.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { encodeSent } from './sent-places.ts'
-import { ShardSender, type SenderConfig, type ShardSenderParts } from './shard-sender.ts'
+import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
 
-export type HiveRemoteWriteParts = Omit<ShardSenderParts, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
+export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
   Readonly<{
     sent: (shard: number) => VersionedValue
-    remoteWrite: Omit<RemoteWriteParts, 'log' | 'announced' | 'places' | 'bounds'>
+    remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'places' | 'bounds'>
     /** Metadata of the targets of all nodes. */
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
@@ -25,7 +25,7 @@ const beginMsMax = 5_000
 const metadataEveryMs = 5_000
 
 export class HiveRemoteWrite {
-  readonly #parts: HiveRemoteWriteParts
+  readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
   readonly #file: PlacesFile
   /** Sends metadata, and no shard's samples. */
@@ -35,17 +35,17 @@ export class HiveRemoteWrite {
   #timer: Timer | null = null
   #unwatch: () => void = () => {}
 
-  constructor(parts: HiveRemoteWriteParts) {
-    this.#parts = parts
-    const { disk, dataDirectory, logger, metrics } = parts.remoteWrite
+  constructor(deps: HiveRemoteWriteDependencies) {
+    this.#deps = deps
+    const { disk, dataDirectory, logger, metrics } = deps.remoteWrite
     this.#metrics = metrics instanceof RemoteWriteMetrics ? metrics : new RemoteWriteMetrics(metrics)
     this.#file = new PlacesFile(disk, dataDirectory, logger)
     const announced = (): Promise<Base> => Promise.reject(new Error('BUG: there is no shard'))
-    this.#own = new RemoteWrite({ ...parts.remoteWrite, metrics: this.#metrics, log: noLog, places: noPlaces, announced })
+    this.#own = new RemoteWrite({ ...deps.remoteWrite, metrics: this.#metrics, log: noLog, places: noPlaces, announced })
   }
 
   async apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
-    const { hiveLog, membership } = this.#parts
+    const { hiveLog, membership } = this.#deps
     const { table } = membership
     // credentials that cannot be used refuse the configuration here, before anything has changed
     await this.#own.apply(options, externalLabels)
@@ -60,12 +60,12 @@ export class HiveRemoteWrite {
 
   /** Resolves when this node sends its shards, or after `beginMsMax`. A new endpoint gets the samples that are appended after that. */
   async #begin(config: SenderConfig): Promise<void> {
-    const { hiveLog, membership, sent, remoteWrite } = this.#parts
+    const { hiveLog, membership, sent, remoteWrite } = this.#deps
     hiveLog.sendAlong(true)
     const shards = membership.table.rows.length
     this.#senders = Array.from({ length: shards }, (_, shard) => {
       const common = { ...remoteWrite, metrics: this.#metrics, metadata: () => this.#allMetadata() }
-      return new ShardSender({ ...this.#parts, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }, config)
+      return new ShardSender({ ...this.#deps, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }, config)
     })
     this.#unwatch = membership.onChange(() => void this.#look())
     this.#later()
@@ -74,8 +74,8 @@ export class HiveRemoteWrite {
 
   /** Asked once for all shards. */
   #allMetadata(): Promise<readonly SentMetadata[]> {
-    const nowMs = this.#parts.remoteWrite.clock.monotonicMs()
-    if (this.#asked === null || nowMs - this.#asked.atMs > metadataEveryMs) this.#asked = { atMs: nowMs, answer: this.#parts.allMetadata() }
+    const nowMs = this.#deps.remoteWrite.clock.monotonicMs()
+    if (this.#asked === null || nowMs - this.#asked.atMs > metadataEveryMs) this.#asked = { atMs: nowMs, answer: this.#deps.allMetadata() }
     return this.#asked.answer
   }
 
@@ -84,7 +84,7 @@ export class HiveRemoteWrite {
   }
 
   #later(): void {
-    this.#timer = this.#parts.remoteWrite.clock.after(lookEveryMs, () => {
+    this.#timer = this.#deps.remoteWrite.clock.after(lookEveryMs, () => {
       void this.#look()
       this.#later()
     })
@@ -105,8 +105,8 @@ export class HiveRemoteWrite {
   /** Called when this node's copy of a shard continues in a log that begins at `first`. Stores the series that the refs stand for there, so that sending can begin there. */
   async begins(shard: number, first: number): Promise<void> {
     if (this.#senders.length === 0) return
-    const base = await this.#parts.workers.askOwner(shard, operations.announced, { shard })
-    await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#parts.remoteWrite.clock.nowMs())
+    const base = await this.#deps.workers.askOwner(shard, operations.announced, { shard })
+    await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
   }
 
   async #end(): Promise<void> {

@@ -4,7 +4,7 @@ import type { LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
 import type { KeptLog } from '../remote-write/manager.ts'
 import type { HiveLog } from './hive-log.ts'
-import { storedRecords, type StoredRecordsParts } from './stored-records.ts'
+import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
 
 const recentBytesMax = 1 << 20
 /** Many small records take as long to read as a few large ones. */
@@ -13,12 +13,12 @@ const pollMs = 1_000
 /** How many records at the beginning of a new log may have samples that were already sent from the lost one. */
 const repeatedRecords = 200
 
-export type SentLogParts = Readonly<{
+export type SentLogDependencies = Readonly<{
   shard: number
   log: SharedLog
   hiveLog: HiveLog
   /** Reads the samples of a lost log from the storage. */
-  stored: StoredRecordsParts
+  stored: StoredRecordsDependencies
   beginNew?: number | undefined
 }>
 
@@ -30,7 +30,7 @@ export class SentLog implements KeptLog {
   readonly shardShown: number
   readonly beginNew: number | undefined
   readonly pollMs = pollMs
-  readonly #parts: SentLogParts
+  readonly #deps: SentLogDependencies
   #recent: LogRecord[] = []
   /** The last records of the previous log, which the servers have lost. */
   #before: readonly LogRecord[] = []
@@ -41,11 +41,11 @@ export class SentLog implements KeptLog {
   #seen = { records: 0, bytes: 0 }
   readonly close: () => void
 
-  constructor(parts: SentLogParts) {
-    this.#parts = parts
-    this.shardShown = parts.shard
-    this.beginNew = parts.beginNew
-    this.close = parts.hiveLog.listen(parts.shard, (record) => this.#take(record))
+  constructor(deps: SentLogDependencies) {
+    this.#deps = deps
+    this.shardShown = deps.shard
+    this.beginNew = deps.beginNew
+    this.close = deps.hiveLog.listen(deps.shard, (record) => this.#take(record))
   }
 
   #take(record: LogRecord): void {
@@ -69,16 +69,16 @@ export class SentLog implements KeptLog {
 
   /** Up to this offset a receiver may already have some samples of a request: how far a lost log was sent is only known to the second. */
   get repeatedUntil(): number {
-    const begin = this.#parts.hiveLog.beginOf(this.#parts.shard)
+    const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     return begin === 1 ? 0 : begin + repeatedRecords
   }
 
   isMadeAnew(offset: number): boolean {
-    return offset < this.#parts.hiveLog.beginOf(this.#parts.shard)
+    return offset < this.#deps.hiveLog.beginOf(this.#deps.shard)
   }
 
   get isFull(): boolean {
-    return this.#parts.hiveLog.isFull
+    return this.#deps.hiveLog.isFull
   }
 
   /** Estimated size of the records that the servers keep, by the average of those received here. */
@@ -94,15 +94,15 @@ export class SentLog implements KeptLog {
       yield record
       next++
     }
-    const begin = this.#parts.hiveLog.beginOf(this.#parts.shard)
+    const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     if (next < begin) {
-      if (next - 1 !== this.#before.at(-1)?.offset) yield* storedRecords(this.#parts.stored, next, begin, ++this.#made)
+      if (next - 1 !== this.#before.at(-1)?.offset) yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
       next = begin
     }
     if (next > this.end()) return
     const first = this.#recent[0]?.offset ?? Infinity
     if (next < first) {
-      for await (const record of this.#parts.log.read(this.#parts.shard, next)) {
+      for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
         yield record
         next = record.offset + 1
         // the remaining records are in memory
@@ -119,16 +119,16 @@ export class SentLog implements KeptLog {
 
   /** The last record that can be read now: the servers may have newer ones that have not arrived yet. */
   end(): number {
-    return this.#recent.at(-1)?.offset ?? this.#parts.log.end(this.#parts.shard)
+    return this.#recent.at(-1)?.offset ?? this.#deps.log.end(this.#deps.shard)
   }
 
   first(): number {
-    return this.#parts.log.first(this.#parts.shard)
+    return this.#deps.log.first(this.#deps.shard)
   }
 
   keepFrom(_shard: number, offset: number): Promise<void> {
     if (offset > (this.#before.at(-1)?.offset ?? Infinity)) this.#before = []
-    if (offset < Infinity) this.#parts.hiveLog.keepFrom(this.#parts.shard, offset)
+    if (offset < Infinity) this.#deps.hiveLog.keepFrom(this.#deps.shard, offset)
     return Promise.resolve()
   }
 }

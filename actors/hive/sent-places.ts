@@ -55,7 +55,7 @@ export function sentInLog(sent: Taken, begin: number): Taken {
   return { ...sent, endpoints: new Map(all) }
 }
 
-export type SentPlacesParts = Readonly<{
+export type SentPlacesDependencies = Readonly<{
   shard: number
   /** This node. */
   node: number
@@ -68,7 +68,7 @@ export type SentPlacesParts = Readonly<{
 }>
 
 export class SentPlaces implements PlacesKeeper {
-  readonly #parts: SentPlacesParts
+  readonly #deps: SentPlacesDependencies
   #endpoints: Map<string, EndpointPlaces>
   #owner: number
   #version: number
@@ -82,19 +82,19 @@ export class SentPlaces implements PlacesKeeper {
   /** Another node sends the shard now. */
   isLost = false
 
-  private constructor(parts: SentPlacesParts, endpoints: Endpoints, version: number) {
-    this.#parts = parts
-    this.#owner = parts.node
+  private constructor(deps: SentPlacesDependencies, endpoints: Endpoints, version: number) {
+    this.#deps = deps
+    this.#owner = deps.node
     this.#endpoints = new Map(endpoints)
     this.#stored = endpoints
     this.#version = version
   }
 
   /** Makes this node the sender. Null if another one was faster. */
-  static async take(parts: SentPlacesParts, before: Taken | null): Promise<SentPlaces | null> {
+  static async take(deps: SentPlacesDependencies, before: Taken | null): Promise<SentPlaces | null> {
     const endpoints = before?.endpoints ?? new Map<string, EndpointPlaces>()
-    const version = await parts.value.write(encodeSent({ owner: parts.node, endpoints }), before?.version ?? 0)
-    return version === null ? null : new SentPlaces(parts, endpoints, version)
+    const version = await deps.value.write(encodeSent({ owner: deps.node, endpoints }), before?.version ?? 0)
+    return version === null ? null : new SentPlaces(deps, endpoints, version)
   }
 
   /** The places as this node knows them, with the version that the servers have. */
@@ -109,7 +109,7 @@ export class SentPlaces implements PlacesKeeper {
   async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
     this.#endpoints = new Map(endpoints)
     const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
-    if (isNew || isEnding || this.#parts.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
+    if (isNew || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
     return this.#stored
   }
 
@@ -149,7 +149,7 @@ export class SentPlaces implements PlacesKeeper {
 
   /** Resolves with false if the value may not be stored. Never rejects. */
   async #put(): Promise<boolean> {
-    const { value, clock, node, onLost } = this.#parts
+    const { value, clock, node, onLost } = this.#deps
     const endpoints = new Map(this.#endpoints)
     const bytes = encodeSent({ owner: this.#owner, endpoints })
     const check = crc32c(bytes, 0, bytes.length)
@@ -178,18 +178,18 @@ export class SentPlaces implements PlacesKeeper {
   }
 
   bases(): number[] {
-    return this.#parts.file.bases(this.#parts.shard)
+    return this.#deps.file.bases(this.#deps.shard)
   }
   readBase(_shard: number, offset: number): Base | null {
-    return this.#parts.file.readBase(this.#parts.shard, offset)
+    return this.#deps.file.readBase(this.#deps.shard, offset)
   }
   writeBase(_shard: number, base: Base, takenMs: number): Promise<void> {
-    return this.#parts.file.writeBase(this.#parts.shard, base, takenMs)
+    return this.#deps.file.writeBase(this.#deps.shard, base, takenMs)
   }
   baseTakenMs(_shard: number, offset: number): number {
-    return this.#parts.file.baseTakenMs(this.#parts.shard, offset)
+    return this.#deps.file.baseTakenMs(this.#deps.shard, offset)
   }
   removeBase(_shard: number, offset: number): void {
-    this.#parts.file.removeBase(this.#parts.shard, offset)
+    this.#deps.file.removeBase(this.#deps.shard, offset)
   }
 }

@@ -15,7 +15,7 @@ import type { HiveLog } from './hive-log.ts'
 import { sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
 
-export type ShardCopiesParts = Readonly<{
+export type ShardCopiesDependencies = Readonly<{
   workers: StorageWorkers
   membership: Membership
   hiveLog: HiveLog
@@ -62,21 +62,21 @@ const wholeWaitMs = 5_000
 const catchUpLookMs = 50
 
 export class ShardCopies {
-  readonly #parts: ShardCopiesParts
+  readonly #deps: ShardCopiesDependencies
   readonly #copies: readonly Copy[]
   readonly #unwatch: () => void
   #stopped = false
 
-  constructor(parts: ShardCopiesParts) {
-    this.#parts = parts
-    this.#copies = parts.membership.table.rows.map(() => ({ state: 'idle', moves: 0, isOutdated: false, isReporting: false }))
-    this.#unwatch = parts.membership.onChange(this.#look)
+  constructor(deps: ShardCopiesDependencies) {
+    this.#deps = deps
+    this.#copies = deps.membership.table.rows.map(() => ({ state: 'idle', moves: 0, isOutdated: false, isReporting: false }))
+    this.#unwatch = deps.membership.onChange(this.#look)
     this.#look()
   }
 
   /** Status of the shard copies that this node has or is making. */
   status(): readonly ShardCopyStatus[] {
-    const { membership, workers, log, maker } = this.#parts
+    const { membership, workers, log, maker } = this.#deps
     return membership.table.rows.flatMap(({ ready, learning, partial = [] }, shard) => {
       if (![...ready, ...learning, ...partial].includes(membership.number)) return []
       const { fetched: bytesFetched, all: bytesAll } = maker.progress.get(shard) ?? { fetched: 0, all: 0 }
@@ -87,7 +87,7 @@ export class ShardCopies {
 
   /** Whether this node has a copy of the log that is in use. */
   isInUse(shard: number): boolean {
-    const { membership, workers } = this.#parts
+    const { membership, workers } = this.#deps
     return workers.holds(shard) && workers.placeOf(shard)?.log === logOf(membership.table.rows[shard]!)
   }
 
@@ -103,7 +103,7 @@ export class ShardCopies {
   }
 
   #roleIn({ ready, learning, partial = [] }: TableRow, held: Held): Role {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     const { number } = membership
     if (ready.includes(number)) return 'ready'
     // A node that is to have both kinds begins with the partial copy, because a whole one needs a source. But it keeps an old copy, which may be the best one left
@@ -113,14 +113,14 @@ export class ShardCopies {
   }
 
   #held(shard: number): Held {
-    if (!this.#parts.workers.holds(shard)) return 'nothing'
+    if (!this.#deps.workers.holds(shard)) return 'nothing'
     if (this.#copies[shard]!.isOutdated) return 'outdated'
     return this.isInUse(shard) ? 'current' : 'former'
   }
 
   /** Begins the changes that the table requires. */
   readonly #look = (): void => {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
       // such a copy follows the current log, but has older samples that the others lack. Of two such copies, one is replaced first
@@ -139,7 +139,7 @@ export class ShardCopies {
 
   /** Begins the work of a state. After a failure, the node waits before it looks at the table again. */
   #enter(shard: number, state: Exclude<State, 'idle'>): void {
-    const { workers, clock, logger } = this.#parts
+    const { workers, clock, logger } = this.#deps
     const copy = this.#copies[shard]!
     copy.state = state
     if (this.isMoving(shard)) copy.moves++
@@ -166,7 +166,7 @@ export class ShardCopies {
       case 'renewing':
         return this.#renew(shard)
       case 'demoting':
-        return this.#parts.membership.demote(shard)
+        return this.#deps.membership.demote(shard)
       case 'makingPartial':
         return this.#makePartial(shard)
       case 'givingWay':
@@ -178,7 +178,7 @@ export class ShardCopies {
 
   /** Creates a partial copy from the records that the log still contains, because no node with a whole copy is alive. */
   async #makePartial(shard: number): Promise<void> {
-    const { membership, workers, maker, hiveLog, logger } = this.#parts
+    const { membership, workers, maker, hiveLog, logger } = this.#deps
     await hiveLog.refresh(shard)
     if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
     maker.clear(shard)
@@ -188,7 +188,7 @@ export class ShardCopies {
 
   /** Gives the partial copy up as soon as a whole one answers. */
   async #giveWay(shard: number): Promise<void> {
-    const { membership, clock, logger } = this.#parts
+    const { membership, clock, logger } = this.#deps
     if (!(await this.#isWholeElsewhere(shard))) return clock.sleep(retryMs)
     logger.info({ shard }, 'A node with a whole copy of a shard answers again')
     await membership.giveWay(shard)
@@ -199,7 +199,7 @@ export class ShardCopies {
     const copy = this.#copies[shard]!
     if (copy.isReporting) return
     copy.isReporting = true
-    const { membership, clock } = this.#parts
+    const { membership, clock } = this.#deps
     membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
       .catch(() => clock.sleep(retryMs))
       .finally(() => {
@@ -209,7 +209,7 @@ export class ShardCopies {
   }
 
   async #isWholeElsewhere(shard: number): Promise<boolean> {
-    const { membership, peers, hiveLog, workers } = this.#parts
+    const { membership, peers, hiveLog, workers } = this.#deps
     const { end } = await hiveLog.refresh(shard)
     // for a lost log, the servers answer that it is empty
     const offset = Math.max(end, workers.placeOf(shard)?.offset ?? 0)
@@ -223,7 +223,7 @@ export class ShardCopies {
   }
 
   async #make(shard: number): Promise<void> {
-    const { membership, workers, maker, log, clock, logger } = this.#parts
+    const { membership, workers, maker, log, clock, logger } = this.#deps
     // a node that is cut off could not follow the log
     while (membership.isCutOff && !this.#stopped) await clock.sleep(retryMs)
     if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
@@ -260,7 +260,7 @@ export class ShardCopies {
 
   /** Waits until a copy that this node had already has the whole log, or turns out to be too old for it. Other copies may be dropped once this one counts. */
   async #catchUp(shard: number): Promise<void> {
-    const { workers, hiveLog, clock } = this.#parts
+    const { workers, hiveLog, clock } = this.#deps
     const { end } = await hiveLog.refresh(shard)
     for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += catchUpLookMs) {
       if (this.#held(shard) !== 'current') return
@@ -276,8 +276,8 @@ export class ShardCopies {
   }
 
   async #renew(shard: number): Promise<void> {
-    const { membership, workers, handOver, logger } = this.#parts
-    while (membership.isCutOff && !this.#stopped) await this.#parts.clock.sleep(retryMs)
+    const { membership, workers, handOver, logger } = this.#deps
+    while (membership.isCutOff && !this.#stopped) await this.#deps.clock.sleep(retryMs)
     await membership.demote(shard)
     const place = workers.placeOf(shard)
     if (place === null) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is not open yet`, { shard })
@@ -286,7 +286,7 @@ export class ShardCopies {
     if (offset < place.offset) {
       const { samples, fromMs, toMs: newestMs } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
       if (this.#stopped) return
-      const had = { offset: place.offset, newestMs, isTorn: this.#parts.isTorn(shard, place.offset) }
+      const had = { offset: place.offset, newestMs, isTorn: this.#deps.isTorn(shard, place.offset) }
       await membership.changeLogs!(shard, (row) => withReturned(row, place.log, had))
       if (stray !== null) await membership.changeLogs!(shard, (row) => withReturned(row, stray.log, { ...had, offset: stray.to }))
       const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
@@ -300,7 +300,7 @@ export class ShardCopies {
 
   /** Drops a partial copy, or one that the table does not name. The log must have all its records: if the servers have lost some, this copy may be the only one with them. */
   async #dropSpare(shard: number): Promise<void> {
-    const { workers, hiveLog } = this.#parts
+    const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.refresh(shard)
     if (end < workers.receivedTo(shard) || !this.isInUse(shard))
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
@@ -308,7 +308,7 @@ export class ShardCopies {
   }
 
   async #drop(shard: number, keepsBlocks: boolean): Promise<void> {
-    const { workers, hiveLog, logger } = this.#parts
+    const { workers, hiveLog, logger } = this.#deps
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)
     logger.info({ shard }, keepsBlocks ? 'The copy of a shard is replaced by a new one' : 'The copy of a shard is dropped: other nodes have it') // prettier-ignore

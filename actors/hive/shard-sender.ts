@@ -12,16 +12,16 @@ import { logOf } from '../../protocols/bus/cluster-table.ts'
 import type { PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { firstOf, type Membership } from '../membership/membership.ts'
 import type { Base } from '../remote-write/announced.ts'
-import { defaultBounds, RemoteWrite, type RemoteWriteParts } from '../remote-write/manager.ts'
+import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../remote-write/manager.ts'
 import type { PlacesFile } from '../remote-write/places-file.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { HiveLog } from './hive-log.ts'
 import { SentLog } from './sent-log.ts'
-import type { StoredRecordsParts } from './stored-records.ts'
+import type { StoredRecordsDependencies } from './stored-records.ts'
 import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPlaces, type Sent, type Taken } from './sent-places.ts'
 
-export type ShardSenderParts = Readonly<{
+export type ShardSenderDependencies = Readonly<{
   shard: number
   shards: number
   membership: Membership
@@ -31,7 +31,7 @@ export type ShardSenderParts = Readonly<{
   value: VersionedValue
   file: PlacesFile
   ask: (node: number, request: PeerRequest, timeoutMs: number) => Promise<unknown>
-  remoteWrite: Omit<RemoteWriteParts, 'log' | 'announced' | 'places' | 'bounds'>
+  remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'places' | 'bounds'>
 }>
 
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
@@ -86,7 +86,7 @@ export function nextStep({
 }
 
 export class ShardSender {
-  readonly #parts: ShardSenderParts
+  readonly #deps: ShardSenderDependencies
   #config: SenderConfig
   #state: State = { kind: 'standingBy', keptMs: -Infinity }
   /** How far the shard was sent, as last read from the servers or this node's disk, or as this node has left it. */
@@ -98,10 +98,10 @@ export class ShardSender {
   #isLooking = false
   #isStopped = false
 
-  constructor(parts: ShardSenderParts, config: SenderConfig) {
-    this.#parts = parts
+  constructor(deps: ShardSenderDependencies, config: SenderConfig) {
+    this.#deps = deps
     this.#config = config
-    const { shard, file, remoteWrite } = parts
+    const { shard, file, remoteWrite } = deps
     try {
       const ended = file.readSent(shard)
       this.#heard = ended === null ? null : decodeSent(ended)
@@ -122,7 +122,7 @@ export class ShardSender {
     await this.#changes
       .run(() => this.#look())
       .catch((thrown: unknown) => {
-        const { shard, remoteWrite } = this.#parts
+        const { shard, remoteWrite } = this.#deps
         const level = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE' ? 'debug' : 'error'
         remoteWrite.logger[level]({ shard, err: messageOf(thrown) }, 'Cannot take over or hand over remote write of a shard yet')
       })
@@ -141,7 +141,7 @@ export class ShardSender {
     return this.#changes.run(async () => {
       await this.#handOver()
       // at the next start, the servers may have lost the progress of remote write
-      const { shard, file, remoteWrite } = this.#parts
+      const { shard, file, remoteWrite } = this.#deps
       if (this.known === null) return
       await file.writeSent(shard, encodeSent(this.known)).catch((thrown: unknown) => {
         remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot store the progress of remote write')
@@ -150,7 +150,7 @@ export class ShardSender {
   }
 
   async #look(): Promise<void> {
-    const { shard, membership, workers, log, remoteWrite } = this.#parts
+    const { shard, membership, workers, log, remoteWrite } = this.#deps
     if (this.#isStopped) return
     // a copy that is being opened has applied nothing yet
     const isHeld = workers.holds(shard) && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
@@ -178,14 +178,14 @@ export class ShardSender {
 
   /** Removes the bases of a shard of which this node no longer has a copy, but only after a while, because other nodes may still request them. */
   #forgetLater(nowMs: number): void {
-    const { shard, file } = this.#parts
+    const { shard, file } = this.#deps
     if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < forgetMs) return
     if (this.#state.kind === 'away') for (const offset of file.bases(shard)) file.removeBase(shard, offset)
     this.#state = { kind: 'away', sinceMs: nowMs }
   }
 
   async #takeOver(): Promise<void> {
-    const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#parts
+    const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
     const told = await readSent(value)
     const begin = logOf(membership.table.rows[shard]!)
@@ -211,7 +211,7 @@ export class ShardSender {
     const places = await SentPlaces.take({ shard, node: membership.number, value, file, clock, onLost }, sent)
     if (places === null) return
     this.#untold = null
-    const stored: StoredRecordsParts = {
+    const stored: StoredRecordsDependencies = {
       since: (offset) => workers.askOwner(shard, operations.since, { shard, offset }),
       samples: async (startMs, endMs) =>
         (await workers.askAbout([shard], operations.samples, { matchers: everything, startMs, endMs, samplesMax: Infinity })).flat(),
@@ -241,7 +241,7 @@ export class ShardSender {
 
   /** The progress of remote write according to the most advanced node. `isSure`: all living nodes have answered. */
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
-    const { shard, membership, ask } = this.#parts
+    const { shard, membership, ask } = this.#deps
     const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
     const answers = await Promise.allSettled(others.map(({ number }) => ask(number, { kind: 'sent', shard }, baseDeadlineMs)))
     const known = answers.flatMap((answer) =>
@@ -258,7 +258,7 @@ export class ShardSender {
   async #handOver(): Promise<void> {
     if (this.#state.kind !== 'sending') return
     const { places, remoteWrite: sender, log } = this.#state
-    const { membership, remoteWrite } = this.#parts
+    const { membership, remoteWrite } = this.#deps
     const isOver = places.isLost || membership.isCutOff
     await sender.stop(isOver ? 0 : Math.min(handOverMsMax / 2, remoteWrite.flushDeadlineMs))
     sender.leave()
@@ -270,16 +270,16 @@ export class ShardSender {
   }
 
   #announced(): Promise<Base> {
-    const { shard, workers } = this.#parts
+    const { shard, workers } = this.#deps
     return workers.askOwner(shard, operations.announced, { shard })
   }
 
   /** Keeps a base from before the first record that the sender still needs, and the log from there on. */
   async #standBy(): Promise<void> {
-    const { shard, file, hiveLog, workers, remoteWrite } = this.#parts
-    const told = await readSent(this.#parts.value)
+    const { shard, file, hiveLog, workers, remoteWrite } = this.#deps
+    const told = await readSent(this.#deps.value)
     if (told !== null) this.#heard = told
-    const begin = logOf(this.#parts.membership.table.rows[shard]!)
+    const begin = logOf(this.#deps.membership.table.rows[shard]!)
     await this.#ensureBase(neededBy(told, begin), told?.owner)
     const bases = file.bases(shard)
     const newest = bases.at(-1)
@@ -293,7 +293,7 @@ export class ShardSender {
   }
 
   async #takeBase(): Promise<void> {
-    const { shard, file, remoteWrite } = this.#parts
+    const { shard, file, remoteWrite } = this.#deps
     const base = await this.#announced()
     try {
       await file.writeBase(shard, base, remoteWrite.clock.nowMs())
@@ -304,7 +304,7 @@ export class ShardSender {
 
   /** Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from another node. */
   async #ensureBase(needed: number, owner = 0): Promise<void> {
-    const { shard, file, hiveLog, log, membership, ask, remoteWrite } = this.#parts
+    const { shard, file, hiveLog, log, membership, ask, remoteWrite } = this.#deps
     for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
     if (file.bases(shard).length === 0) await this.#takeBase()
     const oldest = file.bases(shard)[0]

@@ -10,7 +10,7 @@ import { markKept } from '../../protocols/bus/write-batch.ts'
 import type { RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
 
-export type SpoolParts = Readonly<{
+export type SpoolDependencies = Readonly<{
   /** The kept log, on this node's disk. */
   log: Log
   /** Size of the kept log on disk. */
@@ -55,7 +55,7 @@ async function lastOf(log: Log, shard: number): Promise<RecordId | null> {
 }
 
 export class Spool {
-  readonly #parts: SpoolParts
+  readonly #deps: SpoolDependencies
   readonly #places: readonly Place[]
   readonly #sending = new Set<number>()
   /** Why the servers took no record last. */
@@ -64,9 +64,9 @@ export class Spool {
   #isWatched = false
   #stopped = false
 
-  constructor(parts: SpoolParts) {
-    this.#parts = parts
-    const { log, shards } = parts
+  constructor(deps: SpoolDependencies) {
+    this.#deps = deps
+    const { log, shards } = deps
     this.#places = Array.from({ length: shards }, (_, shard) => {
       const before = log.first(shard) - 1
       return { sent: before, applied: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, shard) }
@@ -80,12 +80,12 @@ export class Spool {
   }
 
   #waits(shard: number): boolean {
-    return this.#places[shard]!.sent < this.#parts.log.end(shard)
+    return this.#places[shard]!.sent < this.#deps.log.end(shard)
   }
 
   /** Whether copies have applied all that was kept of a shard. */
   isSettled(shard: number): boolean {
-    return this.#places[shard]!.applied === this.#parts.log.end(shard)
+    return this.#places[shard]!.applied === this.#deps.log.end(shard)
   }
 
   get isEmpty(): boolean {
@@ -94,7 +94,7 @@ export class Spool {
 
   /** How many kept records are still to be sent. */
   get records(): number {
-    return this.#places.reduce((sum, { sent }, shard) => sum + this.#parts.log.end(shard) - sent, 0)
+    return this.#places.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
   }
 
   /** @param taken offset of a record that the servers have taken: it is kept in case they lose it. */
@@ -104,7 +104,7 @@ export class Spool {
     id: Readonly<{ publisher: number; sequence: number }>,
     taken: number | null = null,
   ): Promise<AppendOutcome> {
-    const { log, bytes, bytesMax } = this.#parts
+    const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `the servers of the hive are away, and ${bytes()} bytes wait for them` }
     // other nodes continue to write, so the samples of this record will arrive late
     markKept(record, lateWindowMs)
@@ -121,7 +121,7 @@ export class Spool {
       this.#tellLater()
       this.#begin(shard)
     }
-    await this.#parts.show(shard)
+    await this.#deps.show(shard)
     place.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
     return outcome
   }
@@ -133,7 +133,7 @@ export class Spool {
 
   /** The records after an offset of the kept log that no copy has applied. */
   unapplied(shard: number, after: number): AsyncIterable<LogRecord> {
-    return this.#parts.log.read(shard, Math.max(after, this.#places[shard]!.applied) + 1)
+    return this.#deps.log.read(shard, Math.max(after, this.#places[shard]!.applied) + 1)
   }
 
   /** A copy has applied this record of the shared log, and all before it. */
@@ -143,7 +143,7 @@ export class Spool {
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
     place.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.kept
-    this.#parts.log.trim(shard, place.applied + 1).catch((thrown: unknown) => this.#parts.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
+    this.#deps.log.trim(shard, place.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
   }
 
   /** The servers have lost the log of a shard: records that no copy has applied are sent to the new one. */
@@ -159,7 +159,7 @@ export class Spool {
   #tellLater(): void {
     if (this.#isWatched) return
     this.#isWatched = true
-    const { clock, logger } = this.#parts
+    const { clock, logger } = this.#deps
     clock.after(tellAfterMs, () => {
       this.#isWatched = false
       if (this.isEmpty || this.#isTold || this.#stopped) return
@@ -172,19 +172,17 @@ export class Spool {
     if (this.#sending.has(shard)) return
     this.#sending.add(shard)
     this.#send(shard)
-      .catch((thrown: unknown) =>
-        this.#parts.logger.error({ shard, err: messageOf(thrown) }, 'cannot send kept records: they stay on disk'),
-      )
+      .catch((thrown: unknown) => this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'cannot send kept records: they stay on disk'))
       .finally(() => {
         this.#sending.delete(shard)
         if (!this.#isTold || !this.isEmpty) return
         this.#isTold = false
-        this.#parts.logger.info({}, 'The servers of the hive have everything that was kept for them')
+        this.#deps.logger.info({}, 'The servers of the hive have everything that was kept for them')
       })
   }
 
   async #send(shard: number): Promise<void> {
-    const { log, send, clock } = this.#parts
+    const { log, send, clock } = this.#deps
     const place = this.#places[shard]!
     while (this.#waits(shard)) {
       const { turn } = place
@@ -210,6 +208,6 @@ export class Spool {
 
   async close(): Promise<void> {
     this.#stopped = true
-    await this.#parts.log.close()
+    await this.#deps.log.close()
   }
 }

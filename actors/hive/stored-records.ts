@@ -18,7 +18,7 @@ const spanMs = 60_000
 /** Publisher of these records: no node has this number. */
 const writer = 2 ** 20 * publisherEpochs
 
-export type StoredRecordsParts = Readonly<{
+export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples after a record. */
   since: (offset: number) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
@@ -33,7 +33,7 @@ const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 100
 
 /** The samples from the record `from` of a lost log on, until now. `begin`: of the log that has taken its place. `life`: grows with each call. */
 export async function* storedRecords(
-  { since, samples, base, ageMsMax }: StoredRecordsParts,
+  { since, samples, base, ageMsMax }: StoredRecordsDependencies,
   from: number,
   begin: number,
   life: number,

@@ -11,7 +11,7 @@ const tellEveryMs = 10_000
 /** First offsets needed, by shard. */
 type Needs = Readonly<{ node: number; needs: readonly (readonly [shard: number, offset: number])[] }>
 
-export type TrimmingParts = Readonly<{
+export type TrimmingDependencies = Readonly<{
   bus: Bus
   clock: Clock
   membership: Membership
@@ -21,15 +21,15 @@ export type TrimmingParts = Readonly<{
 }>
 
 export class Trimming {
-  readonly #parts: TrimmingParts
+  readonly #deps: TrimmingDependencies
   readonly #needs = new Map<number, ReadonlyMap<number, number>>()
   readonly #unsubscribe: () => void
   #timer: Timer | null = null
   #stopped = false
 
-  constructor(parts: TrimmingParts) {
-    this.#parts = parts
-    this.#unsubscribe = parts.bus.subscribe(subject, ({ body }) => {
+  constructor(deps: TrimmingDependencies) {
+    this.#deps = deps
+    this.#unsubscribe = deps.bus.subscribe(subject, ({ body }) => {
       const { node, needs } = body as Needs
       this.#needs.set(node, new Map(needs))
     })
@@ -38,14 +38,14 @@ export class Trimming {
 
   #later(): void {
     if (this.#stopped) return
-    this.#timer = this.#parts.clock.after(tellEveryMs, () => {
+    this.#timer = this.#deps.clock.after(tellEveryMs, () => {
       this.#look()
       this.#later()
     })
   }
 
   #look(): void {
-    const { bus, membership, log, needs } = this.#parts
+    const { bus, membership, log, needs } = this.#deps
     const own = { node: membership.number, needs: needs() } satisfies Needs
     this.#needs.set(own.node, new Map(own.needs))
     bus.publish(subject, { body: own })

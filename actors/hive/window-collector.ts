@@ -10,7 +10,7 @@ import type { CopyMaker } from './copy-maker.ts'
 import type { PeerAnswers } from './peer-answers.ts'
 import type { Peers } from './peers.ts'
 
-export type WindowCollectorParts = Readonly<{
+export type WindowCollectorDependencies = Readonly<{
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
   peers: Pick<Peers, 'ask'>
   maker: Pick<CopyMaker, 'fetchGiven'>
@@ -29,7 +29,7 @@ const deadlineMs = 1_800_000
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
   directory: string,
-  { membership, peers, maker, own, disk }: WindowCollectorParts,
+  { membership, peers, maker, own, disk }: WindowCollectorDependencies,
 ): Promise<string[]> {
   disk.remove(directory)
   makeDurableDirectory(disk, directory)
@@ -59,7 +59,7 @@ export async function collectWindow(
 }
 
 /** By node: the shards that it gives. Living nodes that give none are asked too, because they may have samples that no shard has yet. */
-function sharesOf(membership: WindowCollectorParts['membership'], startMs: number): ReadonlyMap<number, number[]> {
+function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
   const shares = new Map<number, number[]>()
   for (const { number, state } of table.nodes)

@@ -31,7 +31,7 @@ export type MembershipOptions = Readonly<{
   workSlots?: number
 }>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
-export type MembershipParts = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
+export type MembershipDependencies = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
 
 /** Every member answers on this subject, whether the servers have the table or not. */
 export const hereSubject = 'hive.here'
@@ -41,20 +41,23 @@ const joinDeadlineMs = 60_000
 const nodesMax = 64
 
 /** Founds a hive if the servers have none, joins an existing one, or returns to it as the same node. Throws with a reason if that is impossible. */
-export async function join(options: MembershipOptions, parts: MembershipParts): Promise<Readonly<{ number: number; copy: TableCopy }>> {
+export async function join(
+  options: MembershipOptions,
+  deps: MembershipDependencies,
+): Promise<Readonly<{ number: number; copy: TableCopy }>> {
   const { directory } = options
-  makeDurableDirectory(parts.disk, directory)
-  const known = readIdentity(parts.disk, directory)
-  const copy = new TableCopy({ ...parts, path: `${directory}/table.json` }, known !== null)
+  makeDurableDirectory(deps.disk, directory)
+  const known = readIdentity(deps.disk, directory)
+  const copy = new TableCopy({ ...deps, path: `${directory}/table.json` }, known !== null)
   if (known !== null && known.called !== options.hive)
     throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
   let found: ClusterTable | null
   try {
-    found = await untilAvailable(parts, () => copy.refresh(), known !== null && copy.table !== null ? 0 : joinDeadlineMs)
+    found = await untilAvailable(deps, () => copy.refresh(), known !== null && copy.table !== null ? 0 : joinDeadlineMs)
   } catch (thrown) {
     // a member continues with its stored table
     if (known === null || copy.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
-    parts.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
+    deps.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
     return { number: known.number, copy }
   }
   if (known !== null && found !== null && found.hive !== known.hive)
@@ -65,26 +68,26 @@ export async function join(options: MembershipOptions, parts: MembershipParts): 
     )
   // a member continues as if the servers were unavailable, until it is known that the hive does not use other servers
   if (found === null && known !== null && copy.table !== null) return { number: known.number, copy }
-  if (found === null && (await isAnybodyHere(parts))) {
-    parts.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
-    found = await untilAvailable(parts, async () => (await copy.refresh()) ?? fail('they have lost the table of the hive'), joinDeadlineMs)
+  if (found === null && (await isAnybodyHere(deps))) {
+    deps.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
+    found = await untilAvailable(deps, async () => (await copy.refresh()) ?? fail('they have lost the table of the hive'), joinDeadlineMs)
   }
   if (found === null) {
-    const first = firstTable(options, parts.random)
-    await untilAvailable(parts, () => copy.found(first), joinDeadlineMs)
-    await untilAvailable(parts, () => copy.refresh(), joinDeadlineMs)
+    const first = firstTable(options, deps.random)
+    await untilAvailable(deps, () => copy.found(first), joinDeadlineMs)
+    await untilAvailable(deps, () => copy.refresh(), joinDeadlineMs)
   }
   let number = await enter(copy, options, known)
   if (number === null) {
-    parts.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
+    deps.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
     await options.setDataAside!()
-    makeDurableDirectory(parts.disk, directory)
+    makeDurableDirectory(deps.disk, directory)
     number = (await enter(copy, { ...options, setDataAside: null }, known))!
   }
   copy.keep()
-  writeIdentity(parts.disk, directory, { hive: copy.table!.hive, called: options.hive, number })
+  writeIdentity(deps.disk, directory, { hive: copy.table!.hive, called: options.hive, number })
   const name = nodeOf(copy.table!, number)?.name ?? options.name
-  if (name !== options.name) parts.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
+  if (name !== options.name) deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
   return { number, copy }
 }
 
@@ -141,7 +144,7 @@ async function enter(copy: TableCopy, options: MembershipOptions, known: Identit
 }
 
 /** Whether members of the hive are connected to these servers, which may have no table. If there are none, the servers answer immediately. */
-async function isAnybodyHere({ bus }: MembershipParts): Promise<boolean> {
+async function isAnybodyHere({ bus }: MembershipDependencies): Promise<boolean> {
   try {
     await bus.request(hereSubject, { body: null }, hereMs)
     return true
@@ -157,7 +160,7 @@ function fail(why: string): never {
 }
 
 async function untilAvailable<T>(
-  { clock, logger }: Pick<MembershipParts, 'clock' | 'logger'>,
+  { clock, logger }: Pick<MembershipDependencies, 'clock' | 'logger'>,
   work: () => Promise<T>,
   deadlineMs: number,
 ): Promise<T> {

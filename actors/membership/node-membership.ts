@@ -8,7 +8,7 @@ import { planPartial, withoutPartial } from '../../cluster/placement/plan-partia
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { Admission } from './admission.ts'
-import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipParts, type ReachedBy } from './joining.ts'
+import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
 import { firstOf, type Membership } from './membership.ts'
@@ -34,7 +34,7 @@ const skewMaxMs = 1_000
 export class NodeMembership implements Membership {
   readonly number: number
   readonly work: OwnWork
-  readonly #parts: MembershipParts
+  readonly #deps: MembershipDependencies
   readonly #copy: TableCopy
   readonly #liveness: Liveness
   readonly #admission: Admission
@@ -61,19 +61,19 @@ export class NodeMembership implements Membership {
   readonly #unreached: UnreachedNodes
   #stopped = false
 
-  private constructor(number: number, copy: TableCopy, options: MembershipOptions, parts: MembershipParts) {
+  private constructor(number: number, copy: TableCopy, options: MembershipOptions, deps: MembershipDependencies) {
     this.number = number
     this.#reachedBy = () => reachedBy(options)
-    this.#parts = parts
+    this.#deps = deps
     this.#copy = copy
-    this.#liveness = new Liveness(parts.clock, number)
+    this.#liveness = new Liveness(deps.clock, number)
     this.#admission = new Admission(number, this.table)
-    this.work = new OwnWork(number, parts.clock)
-    this.#lost = new LostTable(number, copy, parts)
-    this.#unreached = new UnreachedNodes(parts.clock, parts.logger)
+    this.work = new OwnWork(number, deps.clock)
+    this.#lost = new LostTable(number, copy, deps)
+    this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#endings = [
-      parts.bus.subscribe(beatSubject, ({ body }) => this.#hear(body as Beat)),
-      parts.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
+      deps.bus.subscribe(beatSubject, ({ body }) => this.#hear(body as Beat)),
+      deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
       copy.onChange(() => this.#changed()),
     ]
     copy.watch()
@@ -82,13 +82,13 @@ export class NodeMembership implements Membership {
   }
 
   /** Throws as `join` does. */
-  static async open(options: MembershipOptions, parts: MembershipParts): Promise<NodeMembership> {
-    const { number, copy } = await join(options, parts)
-    const membership = new NodeMembership(number, copy, options, parts)
+  static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
+    const { number, copy } = await join(options, deps)
+    const membership = new NodeMembership(number, copy, options, deps)
     for (let waitedMs = 0; !membership.isAdmitted && waitedMs < admissionWaitMs; waitedMs += admissionLookMs)
-      await parts.clock.sleep(admissionLookMs)
+      await deps.clock.sleep(admissionLookMs)
     if (!membership.isAdmitted)
-      parts.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
+      deps.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
     return membership
   }
 
@@ -178,7 +178,7 @@ export class NodeMembership implements Membership {
   }
 
   endWork(): void {
-    this.#endedMs ??= this.#parts.clock.monotonicMs()
+    this.#endedMs ??= this.#deps.clock.monotonicMs()
   }
 
   /** Hash of the configuration under which a node shares work; '' if it does not, undefined if no beat has arrived yet. */
@@ -223,7 +223,7 @@ export class NodeMembership implements Membership {
 
   /** Gives this node's shards and work to others. Resolves when it has left the hive, or is the last node there. */
   async leave(): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const isLast = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
     while (nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
       // servers that are away are asked again
@@ -279,7 +279,7 @@ export class NodeMembership implements Membership {
     void this.#unreached.look(this)
     void this.#tellAddress()
     void this.#plan()
-    this.#timer = this.#parts.clock.after(untilMark(this.#parts.clock, beatEveryMs), () => this.#beat())
+    this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, beatEveryMs), () => this.#beat())
   }
 
   #tell(): void {
@@ -288,12 +288,12 @@ export class NodeMembership implements Membership {
       number: this.number,
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
-      ...(this.#endedMs !== null && { idleMs: this.#parts.clock.monotonicMs() - this.#endedMs }),
+      ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       firsts: this.#firsts,
       revision: this.table.revision,
-      wallMs: this.#parts.clock.nowMs(),
+      wallMs: this.#deps.clock.nowMs(),
     }
-    this.#parts.bus.publish(beatSubject, { body: beat })
+    this.#deps.bus.publish(beatSubject, { body: beat })
   }
 
   /**
@@ -317,7 +317,7 @@ export class NodeMembership implements Membership {
     else {
       this.#skewed.add(beat.number)
       const name = nodeOf(this.table, beat.number)?.name ?? beat.number
-      this.#parts.logger.warn({ node: name, skew_ms: Math.round(skewMs) }, 'The clocks of two nodes are more than a second apart')
+      this.#deps.logger.warn({ node: name, skew_ms: Math.round(skewMs) }, 'The clocks of two nodes are more than a second apart')
     }
   }
 
@@ -358,7 +358,7 @@ export class NodeMembership implements Membership {
       (node) => {
         const idleMs = node === 0 ? 0 : this.#liveness.idleMs(node)
         if (idleMs <= 2 * beatEveryMs || idleMs >= lostMs) return Infinity
-        const nowMs = this.#parts.clock.nowMs()
+        const nowMs = this.#deps.clock.nowMs()
         // the silent node may have ended while this one was suspended and received nothing
         const lastSignMs = this.#liveness.lastSignMs(node)
         return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
@@ -400,10 +400,10 @@ export class NodeMembership implements Membership {
       if (isSilent === this.#silent.has(number)) continue
       if (isSilent) {
         this.#silent.add(number)
-        this.#parts.logger.warn({ node: name }, 'A node of the hive is silent: others do its work')
+        this.#deps.logger.warn({ node: name }, 'A node of the hive is silent: others do its work')
       } else {
         this.#silent.delete(number)
-        if (state !== 'left') this.#parts.logger.info({ node: name }, 'A node of the hive has contact again')
+        if (state !== 'left') this.#deps.logger.info({ node: name }, 'A node of the hive has contact again')
       }
     }
   }
@@ -432,7 +432,7 @@ export class NodeMembership implements Membership {
     const { table } = this
     const first = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
     if (this.#planning || !this.#mayPlan || first?.number !== this.number) return
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.silenceMs(number) <= lostMs ? 1 : 0)).join('')
     if (this.#settled?.table === table && this.#settled.there === there && nowMs < this.#settled.untilMs) return
     if (this.#next(table) === null) {
@@ -444,7 +444,7 @@ export class NodeMembership implements Membership {
       await this.#copy.change((newest) => (this.#mayPlan ? this.#next(newest) : null), beatEveryMs)
     } catch (thrown) {
       const isAway = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-      if (!isAway) this.#parts.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
+      if (!isAway) this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
     } finally {
       this.#planning = false
     }

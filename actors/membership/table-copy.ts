@@ -12,7 +12,7 @@ import { replaceFile, type Disk } from '../../src/ports/disk.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 
-export type TableCopyParts = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
+export type TableCopyDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
 
 const fileShape = object({ check: count, table: text })
 const retryMs = 500
@@ -22,7 +22,7 @@ const outageMs = 10_000
 export const revisionsAhead = 1_000_000
 
 export class TableCopy {
-  readonly #parts: TableCopyParts
+  readonly #deps: TableCopyDependencies
   readonly #handlers = new Set<(table: ClusterTable) => void>()
   #table: ClusterTable | null
   /** The servers' version number of the newest value read from them; 0: they had none. */
@@ -39,11 +39,11 @@ export class TableCopy {
   #backMs = -Infinity
 
   /** @param isMember whether this node has been in the hive before. */
-  constructor(parts: TableCopyParts, isMember: boolean) {
-    this.#parts = parts
+  constructor(deps: TableCopyDependencies, isMember: boolean) {
+    this.#deps = deps
     this.#isKept = isMember
-    this.#answeredMs = parts.clock.monotonicMs()
-    this.#table = isMember ? readFile(parts) : null
+    this.#answeredMs = deps.clock.monotonicMs()
+    this.#table = isMember ? readFile(deps) : null
   }
 
   /** Keeps the table on disk from now on, because this node is in it. */
@@ -69,7 +69,7 @@ export class TableCopy {
 
   /** For how long the servers have answered since their last outage; 0 during one. */
   get answeringMs(): number {
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     return nowMs - this.#answeredMs > outageMs ? 0 : nowMs - this.#backMs
   }
 
@@ -79,7 +79,7 @@ export class TableCopy {
   }
 
   watch(): void {
-    this.#unwatch ??= this.#parts.table.watch((value) => this.#hear(value))
+    this.#unwatch ??= this.#deps.table.watch((value) => this.#hear(value))
   }
 
   close(): void {
@@ -89,8 +89,8 @@ export class TableCopy {
 
   /** The servers' current table; null if they have none, or one that was replaced. Throws UNAVAILABLE, and DECODE if a newer program wrote it. */
   async refresh(): Promise<ClusterTable | null> {
-    const value = await this.#parts.table.read()
-    const nowMs = this.#parts.clock.monotonicMs()
+    const value = await this.#deps.table.read()
+    const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#answeredMs > outageMs) this.#backMs = nowMs
     this.#answeredMs = nowMs
     this.#version = value?.version ?? 0
@@ -103,7 +103,7 @@ export class TableCopy {
 
   /** Writes the first table, or the stored one if the servers have lost theirs. Returns false if another node was faster. Throws UNAVAILABLE if the outcome is unknown. */
   async found(table: ClusterTable): Promise<boolean> {
-    const version = await this.#parts.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
+    const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
     this.#version = version
     this.#served = table
@@ -121,7 +121,7 @@ export class TableCopy {
    * table is written, or throws UNAVAILABLE after `deadlineMs`.
    */
   async change(step: (table: ClusterTable) => Partial<ClusterTable> | null, deadlineMs: number): Promise<void> {
-    const { clock, table } = this.#parts
+    const { clock, table } = this.#deps
     const endMs = clock.monotonicMs() + deadlineMs
     for (;;) {
       try {
@@ -157,7 +157,7 @@ export class TableCopy {
       this.#served = this.#decode(value)
       this.#adopt(this.#served)
     } catch (thrown) {
-      this.#parts.logger.error(
+      this.#deps.logger.error(
         { version, err: messageOf(thrown) },
         'The table of the hive cannot be read: this node continues with the previous one',
       )
@@ -179,9 +179,9 @@ export class TableCopy {
 
   #save(): void {
     try {
-      writeFile(this.#parts, this.#table!)
+      writeFile(this.#deps, this.#table!)
     } catch (thrown) {
-      this.#parts.logger.error(
+      this.#deps.logger.error(
         { err: messageOf(thrown) },
         'The table of the hive cannot be kept on disk: this node would not start without the servers',
       )
@@ -189,7 +189,7 @@ export class TableCopy {
   }
 }
 
-function readFile({ disk, path, logger }: TableCopyParts): ClusterTable | null {
+function readFile({ disk, path, logger }: TableCopyDependencies): ClusterTable | null {
   if (!disk.exists(path)) return null
   try {
     const { check, table } = fileShape(JSON.parse(utf8Text(disk.read(path))), '')
@@ -202,7 +202,7 @@ function readFile({ disk, path, logger }: TableCopyParts): ClusterTable | null {
   }
 }
 
-function writeFile({ disk, path }: TableCopyParts, table: ClusterTable): void {
+function writeFile({ disk, path }: TableCopyDependencies, table: ClusterTable): void {
   const bytes = encodeTable(table)
   replaceFile(disk, path, utf8Bytes(JSON.stringify({ check: crc32c(bytes), table: utf8Text(bytes) })))
 }

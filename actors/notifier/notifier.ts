@@ -14,7 +14,7 @@ import type { Http, HttpClient } from '../../src/ports/http.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { SendQueue } from './send-queue.ts'
 
-export type NotifierParts<R> = Readonly<{
+export type NotifierDependencies<R> = Readonly<{
   runtime: ActorRuntime
   http: Http
   clock: Clock
@@ -48,7 +48,7 @@ type Entry<R> = {
  *   alerts ──external labels, global relabelling──▶ per entry: relabelling ──▶ per Alertmanager: queue ──▶ POST /api/v2/alerts
  */
 export class Notifier<R> {
-  readonly #parts: NotifierParts<R>
+  readonly #deps: NotifierDependencies<R>
   readonly #metrics: NotifierMetrics
   #entries = new Map<string, Entry<R>>()
   #externalLabels: Labels = emptyLabels
@@ -57,9 +57,9 @@ export class Notifier<R> {
   /** Alertmanagers and clients that are finishing their work. `stop` waits for them. */
   readonly #leaving = new Set<Promise<void>>()
 
-  constructor(parts: NotifierParts<R>) {
-    this.#parts = parts
-    this.#metrics = new NotifierMetrics(parts.metrics, parts.flags.queueCapacity)
+  constructor(deps: NotifierDependencies<R>) {
+    this.#deps = deps
+    this.#metrics = new NotifierMetrics(deps.metrics, deps.flags.queueCapacity)
   }
 
   /**
@@ -67,7 +67,7 @@ export class Notifier<R> {
    */
   apply(options: AlertingOptions<R>): void {
     if (this.#stopped) return
-    const relabel = this.#parts.compileRelabel(options.alertRelabelConfigs)
+    const relabel = this.#deps.compileRelabel(options.alertRelabelConfigs)
     const before = [...this.#entries.values()]
     const next = new Map<string, Entry<R>>()
     const kept = new Set<Entry<R>>()
@@ -92,7 +92,7 @@ export class Notifier<R> {
     const entry = this.#entries.get(key)
     if (entry === undefined || this.#stopped) return
     const { active, dropped, problems } = alertmanagerTargets(groups, entry.options, entry.relabel)
-    for (const problem of problems) this.#parts.logger.error({ entry: key, err: problem }, 'Creating discovered Alertmanagers failed')
+    for (const problem of problems) this.#deps.logger.error({ entry: key, err: problem }, 'Creating discovered Alertmanagers failed')
     entry.dropped = dropped
     const wanted = new Set(active)
     for (const url of active) if (!entry.alertmanagers.has(url)) entry.alertmanagers.set(url, this.#connect(entry, url))
@@ -109,7 +109,7 @@ export class Notifier<R> {
     if (this.#stopped || alerts.length === 0) return
     const relabelled = relabelAlerts(alerts, this.#externalLabels, this.#relabel)
     if (relabelled.length === 0) return
-    this.#parts.own?.(relabelled)
+    this.#deps.own?.(relabelled)
     for (const entry of this.#entries.values()) {
       const own = entry.relabelAlerts === null ? relabelled : relabelAlerts(relabelled, emptyLabels, entry.relabelAlerts)
       if (own.length > 0) for (const alertmanager of entry.alertmanagers.values()) alertmanager.add(own)
@@ -134,7 +134,7 @@ export class Notifier<R> {
   }
 
   #open(options: AlertmanagerOptions<R>, definition: string): Entry<R> {
-    const { http, compileRelabel, signed } = this.#parts
+    const { http, compileRelabel, signed } = this.#deps
     const client = http.client(options.http, 'alertmanager')
     return {
       options,
@@ -148,7 +148,7 @@ export class Notifier<R> {
   }
 
   #connect(entry: Entry<R>, url: string): SendQueue {
-    const { runtime, flags, clock, logger, userAgent } = this.#parts
+    const { runtime, flags, clock, logger, userAgent } = this.#deps
     const { timeoutMs } = entry.options
     return new SendQueue({ runtime, url, client: entry.client, timeoutMs, flags, clock, logger, metrics: this.#metrics, userAgent })
   }
@@ -170,7 +170,7 @@ export class Notifier<R> {
   }
 
   #leave(done: Promise<void>): Promise<void> {
-    const settled = done.catch((thrown: unknown) => this.#parts.logger.warn({ err: String(thrown) }, 'Closing an Alertmanager failed'))
+    const settled = done.catch((thrown: unknown) => this.#deps.logger.warn({ err: String(thrown) }, 'Closing an Alertmanager failed'))
     this.#leaving.add(settled)
     void settled.then(() => this.#leaving.delete(settled))
     return settled

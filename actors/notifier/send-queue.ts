@@ -15,7 +15,7 @@ import { sendLoop } from './machine.ts'
 /** Limit of an answer. Larger answers are refused, because Alertmanagers answer with few bytes. */
 const answerBytesMax = 1 << 20
 
-export type SendQueueParts = Readonly<{
+export type SendQueueDependencies = Readonly<{
   runtime: ActorRuntime
   url: string
   client: HttpClient
@@ -30,20 +30,20 @@ export type SendQueueParts = Readonly<{
 /** An Alertmanager with its queue, and the machine that empties the queue. If the machine fails, the queue stays. Source: prometheus notifier/sendloop.go. */
 export class SendQueue implements SendWork {
   readonly url: string
-  readonly #parts: SendQueueParts
+  readonly #deps: SendQueueDependencies
   readonly #queue: AlertQueue
   readonly #actor: ActorHandle<typeof sendLoop>
 
-  constructor(parts: SendQueueParts) {
-    this.#parts = parts
-    this.url = parts.url
-    this.#queue = new AlertQueue(parts.flags.queueCapacity)
-    parts.metrics.add(parts.url)
-    this.#actor = parts.runtime.start({
-      id: parts.url,
+  constructor(deps: SendQueueDependencies) {
+    this.#deps = deps
+    this.url = deps.url
+    this.#queue = new AlertQueue(deps.flags.queueCapacity)
+    deps.metrics.add(deps.url)
+    this.#actor = deps.runtime.start({
+      id: deps.url,
       kind: 'notifier',
       machine: sendLoop,
-      input: () => ({ work: this, drain: parts.flags.drainOnShutdown }),
+      input: () => ({ work: this, drain: deps.flags.drainOnShutdown }),
       stopEvent: { type: 'stop' },
       finishes: true,
       // If the machine failed while it drained the queue, drops the remaining alerts
@@ -53,7 +53,7 @@ export class SendQueue implements SendWork {
 
   /** Queues alerts. If the queue is full, the oldest alerts are dropped and counted. */
   add(alerts: readonly OutgoingAlert[]): void {
-    const { metrics, logger, url } = this.#parts
+    const { metrics, logger, url } = this.#deps
     const dropped = this.#queue.add(alerts)
     if (dropped > 0) {
       metrics.dropped.labels(url).inc(dropped)
@@ -74,7 +74,7 @@ export class SendQueue implements SendWork {
   }
 
   drop(): void {
-    const { metrics, logger, url } = this.#parts
+    const { metrics, logger, url } = this.#deps
     const count = this.#queue.take(Infinity).length
     if (count === 0) return
     metrics.dropped.labels(url).inc(count)
@@ -82,7 +82,7 @@ export class SendQueue implements SendWork {
   }
 
   async sendBatch(): Promise<void> {
-    const { metrics, logger, url, flags, clock } = this.#parts
+    const { metrics, logger, url, flags, clock } = this.#deps
     const alerts = this.#queue.take(flags.batchSize)
     this.#showLength()
     const started = clock.monotonicMs()
@@ -98,7 +98,7 @@ export class SendQueue implements SendWork {
   }
 
   async #post(alerts: readonly OutgoingAlert[]): Promise<void> {
-    const { client, url, timeoutMs, userAgent } = this.#parts
+    const { client, url, timeoutMs, userAgent } = this.#deps
     const { status } = await client.request({
       method: 'POST',
       url,
@@ -111,6 +111,6 @@ export class SendQueue implements SendWork {
   }
 
   #showLength(): void {
-    this.#parts.metrics.queueLength.labels(this.url).set(this.#queue.length)
+    this.#deps.metrics.queueLength.labels(this.url).set(this.#queue.length)
   }
 }

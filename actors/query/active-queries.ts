@@ -15,7 +15,7 @@ const fileBytesMax = 64 << 20
 const encoder = new TextEncoder()
 
 export class ActiveQueries {
-  readonly #parts: Readonly<{ clock: Clock; logger: Logger }>
+  readonly #deps: Readonly<{ clock: Clock; logger: Logger }>
   readonly #file: DiskFile
   readonly #free: number[]
   readonly #entry = new Uint8Array(entryBytes)
@@ -28,13 +28,13 @@ export class ActiveQueries {
    * @param slots limit of queries at the same time
    * @throws PromhiveError if the file cannot be written.
    */
-  constructor(directory: string, slots: number, parts: Readonly<{ disk: Disk; clock: Clock; logger: Logger }>) {
-    this.#parts = parts
+  constructor(directory: string, slots: number, deps: Readonly<{ disk: Disk; clock: Clock; logger: Logger }>) {
+    this.#deps = deps
     const path = `${directory}/queries.active`
-    const { queries, why } = unfinishedQueries(parts.disk, path)
-    if (queries.length > 0) parts.logger.info({ queries: `[${queries.join(',')}]` }, "These queries didn't finish in prometheus' last run:")
-    if (why !== null) parts.logger.warn({ file: path, err: why }, 'The log of active queries is damaged: what cannot be read is left out')
-    this.#file = parts.disk.open(path, 'create')
+    const { queries, why } = unfinishedQueries(deps.disk, path)
+    if (queries.length > 0) deps.logger.info({ queries: `[${queries.join(',')}]` }, "These queries didn't finish in prometheus' last run:")
+    if (why !== null) deps.logger.warn({ file: path, err: why }, 'The log of active queries is damaged: what cannot be read is left out')
+    this.#file = deps.disk.open(path, 'create')
     const zeroes = new Uint8Array(1 + slots * entryBytes)
     zeroes[0] = 0x5b
     this.#file.write(zeroes, 0)
@@ -46,7 +46,7 @@ export class ActiveQueries {
     const slot = this.#free.pop()
     if (slot === undefined) return null
     const entry = this.#entry.fill(0)
-    const timeText = `","timestamp_sec":${Math.floor(this.#parts.clock.nowMs() / 1000)}}`
+    const timeText = `","timestamp_sec":${Math.floor(this.#deps.clock.nowMs() / 1000)}}`
     const text = `{"query":"${trimmed(query, entryBytes - 1 - 10 - timeText.length)}${timeText}`
     encoder.encodeInto(text, entry)
     entry[entryBytes - 1] = 0x2c
@@ -70,7 +70,7 @@ export class ActiveQueries {
     try {
       this.#file.write(entry, 1 + slot * entryBytes)
     } catch (thrown) {
-      if (!this.#hasFailed) this.#parts.logger.warn({ err: messageOf(thrown) }, 'Cannot write the log of active queries')
+      if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the log of active queries')
       this.#hasFailed = true
     }
   }

@@ -8,7 +8,7 @@ import type { LineFile, OpenLineFile } from '../../src/ports/line-file.ts'
 import type { QueryOrigin } from '../../src/rules/querying.ts'
 import type { SampleCounts } from './query-protocol.ts'
 
-export type QueryLogParts = Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; open: OpenLineFile }>
+export type QueryLogDependencies = Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; open: OpenLineFile }>
 
 /** A query that has ended. */
 export type LoggedQuery = Readonly<{
@@ -28,16 +28,16 @@ export type LoggedQuery = Readonly<{
 const toldEveryMs = 60_000
 
 export class QueryLog {
-  readonly #parts: QueryLogParts
+  readonly #deps: QueryLogDependencies
   readonly #enabled: Numbers
   readonly #failures: Numbers
   #file: LineFile | null = null
   #toldAtMs = -Infinity
 
-  constructor(parts: QueryLogParts) {
-    this.#parts = parts
-    this.#enabled = parts.metrics.gauge('prometheus_engine_query_log_enabled', 'State of the query log.')
-    this.#failures = parts.metrics.counter('prometheus_engine_query_log_failures_total', 'The number of query log failures.')
+  constructor(deps: QueryLogDependencies) {
+    this.#deps = deps
+    this.#enabled = deps.metrics.gauge('prometheus_engine_query_log_enabled', 'State of the query log.')
+    this.#failures = deps.metrics.counter('prometheus_engine_query_log_failures_total', 'The number of query log failures.')
   }
 
   get isOn(): boolean {
@@ -46,7 +46,7 @@ export class QueryLog {
 
   /** Opens a file without using it yet, so that a configuration with an invalid file can be refused. Null for ''. Throws the errors of OpenLineFile. */
   open(path: string): LineFile | null {
-    return path === '' ? null : this.#parts.open(path, (lines, why) => this.#lost(lines, why))
+    return path === '' ? null : this.#deps.open(path, (lines, why) => this.#lost(lines, why))
   }
 
   /** Uses this file from now on; null: none. The previous file is closed when its lines have been written. */
@@ -58,15 +58,15 @@ export class QueryLog {
   }
 
   write(logged: LoggedQuery): void {
-    this.#file?.write(lineOf(logged, this.#parts.clock.nowMs()))
+    this.#file?.write(lineOf(logged, this.#deps.clock.nowMs()))
   }
 
   #lost(lines: number, why: string): void {
     this.#failures.inc(lines)
-    const now = this.#parts.clock.monotonicMs()
+    const now = this.#deps.clock.monotonicMs()
     if (now - this.#toldAtMs < toldEveryMs) return
     this.#toldAtMs = now
-    this.#parts.logger.warn({ lines, err: why }, 'lines of the query log are lost')
+    this.#deps.logger.warn({ lines, err: why }, 'lines of the query log are lost')
   }
 }
 

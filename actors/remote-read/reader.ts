@@ -20,7 +20,7 @@ import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../prot
 import { decodeReadResponse, encodeReadRequest, type AskedQuery } from '../../protocols/remote/read-client.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 
-export type RemoteReadParts = Readonly<{
+export type RemoteReadDependencies = Readonly<{
   http: Http
   clock: Clock
   metrics: MetricsRegistry
@@ -42,16 +42,16 @@ const localStartKeptMs = 60_000
 type Endpoint = Readonly<{ options: RemoteReadOptions; name: string; url: string; external: Labels; client: HttpClient }>
 
 export class RemoteRead {
-  readonly #parts: RemoteReadParts
+  readonly #deps: RemoteReadDependencies
   #endpoints: readonly Endpoint[] = []
   #localStart: Readonly<{ ms: number; askedMs: number }> | null = null
   readonly #inFlight: Numbers
   readonly #total: Numbers
   readonly #durations: HistogramMetric
 
-  constructor(parts: RemoteReadParts) {
-    this.#parts = parts
-    const { metrics } = parts
+  constructor(deps: RemoteReadDependencies) {
+    this.#deps = deps
+    const { metrics } = deps
     const labels = ['remote_name', 'url']
     this.#inFlight = metrics.gauge('prometheus_remote_read_client_queries', 'The number of in-flight remote read queries.', labels)
     this.#total = metrics.counter('prometheus_remote_read_client_queries_total', 'The total number of remote read queries.', [...labels, 'response_type', 'code']) // prettier-ignore
@@ -77,7 +77,7 @@ export class RemoteRead {
         name: options.name || url,
         url,
         external,
-        client: this.#parts.http.client(options.http, 'remote_storage_read_client'),
+        client: this.#deps.http.client(options.http, 'remote_storage_read_client'),
       }
     })
     for (const { name, url } of this.#endpoints) this.#inFlight.labels(name, url).inc(0)
@@ -99,7 +99,7 @@ export class RemoteRead {
         } catch (thrown) {
           const warning = `remote_read: ${messageOf(thrown)}`
           warnings.push(warning)
-          this.#parts.logger.warn({ remote_name: endpoint.name, url: endpoint.url, err: messageOf(thrown) }, 'a remote read has failed')
+          this.#deps.logger.warn({ remote_name: endpoint.name, url: endpoint.url, err: messageOf(thrown) }, 'a remote read has failed')
         }
       }),
     )
@@ -120,16 +120,16 @@ export class RemoteRead {
   }
 
   async #localStartMs(): Promise<number> {
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartKeptMs) {
-      this.#localStart = { ms: await this.#parts.localStartMs(), askedMs: nowMs }
+      this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs }
     }
     return this.#localStart.ms
   }
 
   async #ask(endpoint: Endpoint, asked: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<SeriesColumns[][]> {
     const { options, name, url, external, client } = endpoint
-    const { clock, userAgent } = this.#parts
+    const { clock, userAgent } = this.#deps
     // Series that the other server got from here have the external labels, while series in this storage do not
     const added = asked.map(({ matchers }) =>
       [...labelPairs(external)].filter(([label]) => !matchers.some((matcher) => matcher.name === label)),

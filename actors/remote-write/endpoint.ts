@@ -31,7 +31,7 @@ import type { SeriesMetadata } from './series-metadata.ts'
 import { StatelessSeries } from './stateless.ts'
 import { Wake } from './wake.ts'
 
-export type EndpointParts = Readonly<{
+export type EndpointDependencies = Readonly<{
   options: RemoteWriteOptions
   /** Adds external labels, then applies `write_relabel_configs`. Null if the series must not be sent. */
   relabel: (labels: Labels) => Labels | null
@@ -63,7 +63,7 @@ const samplesPerTurn = 4_000
 const columns = new BatchColumns()
 
 export class Endpoint {
-  readonly #parts: EndpointParts
+  readonly #deps: EndpointDependencies
   #series = new SentSeries()
   #announced: readonly AnnouncedSeries[] = []
   #merge: LogMerge
@@ -86,13 +86,13 @@ export class Endpoint {
   #appendedMs = 0
   readonly ended: Promise<void>
 
-  constructor(parts: EndpointParts) {
-    this.#parts = parts
-    const { places, shards, options, clock, metrics } = parts
+  constructor(deps: EndpointDependencies) {
+    this.#deps = deps
+    const { places, shards, options, clock, metrics } = deps
     const { minShards, maxShards, capacity, maxSamplesPerSend } = options.queue
     this.#wake = new Wake(clock)
     this.#classic = options.convertNhcbToClassic ? new ClassicSeries() : null
-    this.#stateless = options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', parts.metadata?.of)
+    this.#stateless = options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
     this.#former = this.#builder()
     this.#at = new Float64Array(shards * 2)
     this.#reading = begun(places)
@@ -109,12 +109,12 @@ export class Endpoint {
 
   /** Endpoints without a log have no lanes to count. */
   #share(metric: Numbers, value: number): void {
-    if (this.#parts.shards > 0) this.#parts.metrics.share(metric, value)
+    if (this.#deps.shards > 0) this.#deps.metrics.share(metric, value)
   }
 
   /** Starts reading at the position of the slowest lane. */
   #open(done: readonly Places[]): LogMerge {
-    const { shards, bases, log, logger } = this.#parts
+    const { shards, bases, log, logger } = this.#deps
     const at = this.#at
     for (let shard = 0; shard < shards; shard++) {
       at[shard * 2] = smallest(done.map((row) => row[shard * 2]!))
@@ -161,7 +161,7 @@ export class Endpoint {
   async stop(deadlineMs: number): Promise<void> {
     this.#stopping = true
     this.#wake.now()
-    const timer = this.#parts.clock.after(deadlineMs, () => {
+    const timer = this.#deps.clock.after(deadlineMs, () => {
       for (const lane of this.#lanes) lane.abort()
     })
     await this.ended
@@ -171,21 +171,21 @@ export class Endpoint {
   }
 
   #builder(): WriteRequestBuilder {
-    return this.#parts.options.protobufMessage === 'io.prometheus.write.v2.Request'
-      ? new WriteRequestV2(this.#parts.metadata?.of, this.#parts.typeAndUnitLabels)
+    return this.#deps.options.protobufMessage === 'io.prometheus.write.v2.Request'
+      ? new WriteRequestV2(this.#deps.metadata?.of, this.#deps.typeAndUnitLabels)
       : new WriteRequestV1()
   }
 
   readonly #add = (bytes: Uint8Array, from: number, to: number): number => {
     const own = bytes.subarray(from, to)
-    const labels = this.#parts.relabel(decodeLabels(own))
+    const labels = this.#deps.relabel(decodeLabels(own))
     const series = this.#series.add(labels === null || labels.length === 0 ? null : this.#former.form(labels), hashBytes(bytes, from, to))
     if (labels !== null) this.#stateless?.add(series, labels)
     return series
   }
 
   #setLanes(places: readonly Places[]): void {
-    const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#parts
+    const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#deps
     const onRoom = (): void => this.#wake.now()
     this.#lanes = Array.from(
       { length: this.#wantedLanes },
@@ -211,11 +211,11 @@ export class Endpoint {
 
   /** Sends the requests again that were in progress when the program ended. */
   async #sendAgain({ sending }: EndpointPlaces): Promise<void> {
-    this.#merge.until = this.#parts.bases.map((_, shard) =>
+    this.#merge.until = this.#deps.bases.map((_, shard) =>
       largest(sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
     )
     await this.#readBases()
-    const { log, clock } = this.#parts
+    const { log, clock } = this.#deps
     while (!this.#stopping) {
       const next = await this.#next()
       if (next === null) {
@@ -246,7 +246,7 @@ export class Endpoint {
       try {
         return await this.#merge.next()
       } catch (thrown) {
-        this.#parts.logger.error({ err: messageOf(thrown) }, 'Error reading the log: it is tried again')
+        this.#deps.logger.error({ err: messageOf(thrown) }, 'Error reading the log: it is tried again')
         await this.#wake.wait(logRetryMs)
       }
     }
@@ -254,8 +254,8 @@ export class Endpoint {
   }
 
   async #readBases(): Promise<void> {
-    const { clock } = this.#parts
-    for (const [shard, { publishers }] of this.#parts.bases.entries()) {
+    const { clock } = this.#deps
+    for (const [shard, { publishers }] of this.#deps.bases.entries()) {
       for (const { publisher, sequence, records } of publishers) {
         if (!this.#announced[shard]!.accepts(publisher, sequence)) continue
         for (const record of records) {
@@ -270,7 +270,7 @@ export class Endpoint {
   }
 
   async #readOn(): Promise<void> {
-    const { clock, logger, metrics } = this.#parts
+    const { clock, logger, metrics } = this.#deps
     await this.#readBases()
     let ratesAtMs = clock.monotonicMs()
     while (!this.#stopping) {
@@ -290,11 +290,11 @@ export class Endpoint {
         }
         const next = await this.#next()
         if (next === null) {
-          await this.#wake.wait(this.#parts.log.pollMs ?? pollMs)
+          await this.#wake.wait(this.#deps.log.pollMs ?? pollMs)
           continue
         }
         // targets may report the type of a new series only when its record is written
-        if (this.#stateless !== null) await this.#parts.metadata?.since(decodeWriteBatch(next.record.bytes, columns).appendedMs)
+        if (this.#stateless !== null) await this.#deps.metadata?.since(decodeWriteBatch(next.record.bytes, columns).appendedMs)
         this.#take(next.shard, next.record)
         if (this.#sinceTurn < samplesPerTurn) continue
         this.#sinceTurn = 0
@@ -316,10 +316,10 @@ export class Endpoint {
         batch = decodeWriteBatch(bytes, columns)
         this.#appendedMs = batch.appendedMs
         announced.announce(batch)
-        this.#parts.metrics.readRecord(batch)
+        this.#deps.metrics.readRecord(batch)
       } catch (thrown) {
-        this.#parts.metrics.failedToRead()
-        this.#parts.logger.error(
+        this.#deps.metrics.failedToRead()
+        this.#deps.logger.error(
           { shard: this.#shown(shard), offset, err: messageOf(thrown) },
           'a record of the log cannot be read and is not sent',
         )
@@ -334,7 +334,7 @@ export class Endpoint {
   }
 
   #shown(shard: number): number {
-    return this.#parts.log.shardShown ?? shard
+    return this.#deps.log.shardShown ?? shard
   }
 
   #passed(shard: number, offset: number): void {
@@ -364,7 +364,7 @@ export class Endpoint {
   }
 
   #entries(shard: number, offset: number, batch: WriteBatch): void {
-    const { options, clock, metrics } = this.#parts
+    const { options, clock, metrics } = this.#deps
     const { refs, times, startTimes, bits, length, histograms } = batch
     const late: number[] = []
     const exemplars = this.#exemplarsOf(batch)
@@ -428,7 +428,7 @@ export class Endpoint {
     this.#drop('samples', dropped, 'dropped_series')
     this.#drop('samples', unknown, 'unintentionally_dropped_series')
     if (unknown > 0 && this.#unknown === 0)
-      this.#parts.logger.error(
+      this.#deps.logger.error(
         { shard: this.#shown(shard), offset, samples: unknown },
         'samples are not sent whose series were announced in records that are lost',
       )
@@ -456,7 +456,7 @@ export class Endpoint {
       announced.refuse(entry)
       return false
     }
-    if (this.#parts.log.isShared !== true) return true
+    if (this.#deps.log.isShared !== true) return true
     if (announced.again === null || announced.again.has(entry)) late.push(entry)
     return false
   }
@@ -485,7 +485,7 @@ export class Endpoint {
   }
 
   #drop(kind: SampleKind, count: number, reason: DropReason): void {
-    if (count > 0) this.#parts.metrics.drop({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
+    if (count > 0) this.#deps.metrics.drop({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
   }
 
   /** @returns the time of the newest histogram. */
@@ -515,7 +515,7 @@ export class Endpoint {
       if (why !== null) return drop(why)
       const isCustom = histogram.schema === customBucketsSchema
       const isConverted = isCustom && this.#classic !== null
-      if (!isConverted && !this.#parts.options.sendNativeHistograms) return
+      if (!isConverted && !this.#deps.options.sendNativeHistograms) return
       if (isV1 && isCustom && !isConverted) return drop('nhcb_in_rw1_not_supported')
       const entry = length + i
       const lane = this.#laneOf(one, shard, offset, entry)
@@ -535,7 +535,7 @@ export class Endpoint {
       lane.added('histograms', timeMs, shard, isConverted ? 0 : own.length)
     })
     this.#rates.in += histograms.length
-    this.#parts.metrics.read('histograms', histograms.length)
+    this.#deps.metrics.read('histograms', histograms.length)
     for (const reason in counts) this.#drop('histograms', counts[reason as DropReason]!, reason as DropReason)
     return newestMs
   }
@@ -553,13 +553,13 @@ export class Endpoint {
 
   /** The exemplars of a record by ref; null if there are none to send. */
   #exemplarsOf({ exemplars, appendedMs }: WriteBatch): Map<number, SentExemplar[]> | null {
-    if (exemplars.length === 0 || !this.#parts.options.sendExemplars) return null
-    this.#parts.metrics.read('exemplars', exemplars.length)
+    if (exemplars.length === 0 || !this.#deps.options.sendExemplars) return null
+    this.#deps.metrics.read('exemplars', exemplars.length)
     return exemplarsByRef(exemplars, appendedMs)
   }
 
   #countLanes(tookMs: number): void {
-    const { metrics, options, clock } = this.#parts
+    const { metrics, options, clock } = this.#deps
     const behindMs = metrics.highestSentMs === 0 ? 0 : (this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs) - metrics.highestSentMs
     const desired = this.#rates.desired(metrics, tookMs, this.#lanes.length, behindMs)
     this.#share(metrics.all.shardsDesired, desired)

@@ -28,7 +28,7 @@ type Request = Readonly<{
   after: Places
 }>
 
-export type LaneParts = Readonly<{
+export type LaneDependencies = Readonly<{
   options: RemoteWriteOptions
   builder: WriteRequestBuilder
   client: HttpClient
@@ -38,7 +38,7 @@ export type LaneParts = Readonly<{
   userAgent: string
   /** The reader's places, which the reader updates. */
   at: Places
-  /** Called before a request is sent for the first time, see EndpointParts. */
+  /** Called before a request is sent for the first time, see EndpointDependencies. */
   onSend: () => void | Promise<boolean>
   /** Called when the queue has room again. */
   onRoom: () => void
@@ -49,7 +49,7 @@ export class Lane {
   /** All entries before these places have been handled. Not updated while nothing is pending, because then the reader's places apply. */
   places: Places
   readonly builder: WriteRequestBuilder
-  readonly #parts: LaneParts
+  readonly #deps: LaneDependencies
   #queue: Request[] = []
   #building: Record<SampleKind, number> = { samples: 0, exemplars: 0, histograms: 0 }
   #builtSinceMs = 0
@@ -72,39 +72,39 @@ export class Lane {
   readonly ended: Promise<void>
 
   /** @param isHeld the added entries are those of a request that was being sent when the program ended: until `release`, they become one request. */
-  constructor(parts: LaneParts, places: Places, isHeld = false) {
+  constructor(deps: LaneDependencies, places: Places, isHeld = false) {
     this.#isHeld = isHeld
-    this.#parts = parts
-    this.builder = parts.builder
+    this.#deps = deps
+    this.builder = deps.builder
     this.places = places
-    this.#wake = new Wake(parts.clock)
-    this.#hurry = new Wake(parts.clock)
+    this.#wake = new Wake(deps.clock)
+    this.#hurry = new Wake(deps.clock)
     this.ended = this.#run()
   }
 
   get isFull(): boolean {
-    const { capacity, maxSamplesPerSend } = this.#parts.options.queue
+    const { capacity, maxSamplesPerSend } = this.#deps.options.queue
     return this.pending >= Math.max(1, capacity, maxSamplesPerSend)
   }
 
   /** Must be called after adding an entry of a log shard to the builder, when the reader's places are after this entry. */
   added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
     if (this.pending === 0) {
-      this.places = this.#parts.at.slice()
+      this.places = this.#deps.at.slice()
       this.places[shard * 2 + 1]!--
     }
     const building = this.#building
     if (building.samples + building.exemplars + building.histograms === 0) {
-      this.#builtSinceMs = this.#parts.clock.monotonicMs()
+      this.#builtSinceMs = this.#deps.clock.monotonicMs()
       this.#wake.now()
     }
     building[kind]++
     building.exemplars += exemplars
     this.pending += 1 + exemplars
-    this.#parts.metrics.pending[kind].inc()
-    if (exemplars > 0) this.#parts.metrics.pending.exemplars.inc(exemplars)
+    this.#deps.metrics.pending[kind].inc()
+    if (exemplars > 0) this.#deps.metrics.pending.exemplars.inc(exemplars)
     if (timeMs > this.#newestMs) this.#newestMs = timeMs
-    if (this.#isHeld || building.samples + building.exemplars + building.histograms < this.#parts.options.queue.maxSamplesPerSend) return
+    if (this.#isHeld || building.samples + building.exemplars + building.histograms < this.#deps.options.queue.maxSamplesPerSend) return
     this.#seal()
     this.#wake.now()
   }
@@ -126,13 +126,13 @@ export class Lane {
   #seal(): void {
     const counts = this.#building
     const { body, bytes, described } = this.builder.finish()
-    this.#queue.push({ body, bytes, described, counts, newestMs: this.#newestMs, after: this.#parts.at.slice() })
+    this.#queue.push({ body, bytes, described, counts, newestMs: this.#newestMs, after: this.#deps.at.slice() })
     this.#building = { samples: 0, exemplars: 0, histograms: 0 }
     this.#newestMs = -Infinity
   }
 
   async #run(): Promise<void> {
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     for (;;) {
       if (this.#queue.length === 0) {
         if (this.pending === 0 || this.#isHeld) {
@@ -155,16 +155,16 @@ export class Lane {
       this.places = request.after
       for (const kind of kinds) {
         this.pending -= request.counts[kind]
-        this.#parts.metrics.pending[kind].inc(-request.counts[kind])
+        this.#deps.metrics.pending[kind].inc(-request.counts[kind])
       }
-      this.#parts.onRoom()
+      this.#deps.onRoom()
     }
   }
 
   /** Returns false if the lane ends before the request may be sent. */
   async #mayBegin(): Promise<boolean> {
     for (;;) {
-      const mayBegin = this.#parts.onSend()
+      const mayBegin = this.#deps.onSend()
       if (mayBegin === undefined || (await mayBegin)) return true
       if (this.#stopping) return false
     }
@@ -173,7 +173,7 @@ export class Lane {
   /** Repeats the request until it is answered or dropped. Returns false if the lane ends before. */
   async #send(request: Request): Promise<boolean> {
     const { body, bytes, described, counts, newestMs } = request
-    const { clock, options, metrics, logger, builder } = this.#parts
+    const { clock, options, metrics, logger, builder } = this.#deps
     const { minBackoffMs, maxBackoffMs, sampleAgeLimitMs } = options.queue
     let backOffMs = Math.max(1, minBackoffMs)
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {
@@ -183,7 +183,7 @@ export class Lane {
       }
       if (attempt === 0) metrics.describe(described)
       const startedMs = clock.monotonicMs()
-      const outcome = await post(this.#parts, builder, body, attempt, this.#cancel)
+      const outcome = await post(this.#deps, builder, body, attempt, this.#cancel)
       if (this.#cancel.aborted) return false
       const tookMs = clock.monotonicMs() - startedMs
       metrics.sent(tookMs, bytes)
@@ -199,7 +199,7 @@ export class Lane {
         logger.info({ count: sum(counts), answer: outcome.why }, 'a request that was repeated after a restart had already arrived')
         return true
       }
-      if (outcome.kind === 'refused' && request.after[0]! <= (this.#parts.log.repeatedUntil ?? 0)) {
+      if (outcome.kind === 'refused' && request.after[0]! <= (this.#deps.log.repeatedUntil ?? 0)) {
         const parts = splitRequest(body, builder.version)
         if (parts === null) return true
         // metadata has already been counted
@@ -238,7 +238,7 @@ export class Lane {
 
   /** Must be called after the lane has ended: its unsent entries are no longer counted as pending. */
   forget(): void {
-    const { metrics } = this.#parts
+    const { metrics } = this.#deps
     for (const { counts } of this.#queue) for (const kind of kinds) metrics.pending[kind].inc(-counts[kind])
     for (const kind of kinds) metrics.pending[kind].inc(-this.#building[kind])
   }

@@ -48,7 +48,7 @@ export interface KeptLog extends SendableLog {
   keepFrom(shard: number, offset: number): Promise<void>
 }
 
-export type RemoteWriteParts = Readonly<{
+export type RemoteWriteDependencies = Readonly<{
   log: KeptLog
   /** Returns the series that the refs of a shard stand for. */
   announced: (shard: number) => Promise<Base>
@@ -89,7 +89,7 @@ type Running = { readonly key: string; readonly identity: unknown; endpoint: End
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
 export class RemoteWrite {
-  readonly #parts: RemoteWriteParts
+  readonly #deps: RemoteWriteDependencies
   readonly #bounds: KeepingBounds
   readonly #file: PlacesKeeper
   readonly #shards: number
@@ -107,13 +107,13 @@ export class RemoteWrite {
   /** Runs one change at a time. */
   readonly #changes = new Serial()
 
-  constructor(parts: RemoteWriteParts) {
-    this.#parts = parts
-    const bounds = parts.bounds ?? defaultBounds
-    this.#bounds = { ...bounds, ageMsMax: parts.ageMsMax ?? bounds.ageMsMax }
-    this.#shards = parts.log.endsAtOpen.length
-    this.#file = parts.places ?? new PlacesFile(parts.disk, parts.dataDirectory, parts.logger)
-    this.#metrics = parts.metrics instanceof RemoteWriteMetrics ? parts.metrics : new RemoteWriteMetrics(parts.metrics)
+  constructor(deps: RemoteWriteDependencies) {
+    this.#deps = deps
+    const bounds = deps.bounds ?? defaultBounds
+    this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
+    this.#shards = deps.log.endsAtOpen.length
+    this.#file = deps.places ?? new PlacesFile(deps.disk, deps.dataDirectory, deps.logger)
+    this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
   }
 
   /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's places. */
@@ -137,7 +137,7 @@ export class RemoteWrite {
     this.#running = this.#running.filter(same)
     await Promise.all(
       ending.map(async (running) => {
-        await Promise.all([running.endpoint.stop(this.#parts.flushDeadlineMs), running.metadata?.stop()])
+        await Promise.all([running.endpoint.stop(this.#deps.flushDeadlineMs), running.metadata?.stop()])
         known.set(running.key, running.endpoint.places())
         running.metrics.remove()
         await running.client.close()
@@ -157,7 +157,7 @@ export class RemoteWrite {
 
   /** Creates clients for all endpoints that do not run yet, by key. */
   #clientsFor(wanted: readonly Readonly<{ key: string; identity: Identity }>[]): ReadonlyMap<string, HttpClient> {
-    const { http, disk, clock, environment = {}, keys, userAgent } = this.#parts
+    const { http, disk, clock, environment = {}, keys, userAgent } = this.#deps
     const clients = new Map<string, HttpClient>()
     try {
       for (const { key, identity } of wanted) {
@@ -177,12 +177,12 @@ export class RemoteWrite {
     this.#bases = []
     this.#known = new Map()
     this.#file.clear()
-    for (let shard = 0; shard < this.#shards; shard++) await this.#parts.log.keepFrom(shard, Infinity)
+    for (let shard = 0; shard < this.#shards; shard++) await this.#deps.log.keepFrom(shard, Infinity)
   }
 
   /** Reads the bases on disk, and adds one at the end of the log before the restart, where no refs were valid. */
   async #openBases(): Promise<void> {
-    const { log, clock } = this.#parts
+    const { log, clock } = this.#deps
     for (let shard = 0; shard < this.#shards; shard++) {
       const end = log.endsAtOpen[shard]!
       // prevents records from being deleted during this function
@@ -199,16 +199,16 @@ export class RemoteWrite {
   }
 
   async #takeBase(shard: number): Promise<void> {
-    const base = await this.#parts.announced(shard)
+    const base = await this.#deps.announced(shard)
     // from now on, the log is kept from this base, independent of snapshots
-    if (this.#bases[shard]!.length === 0) await this.#parts.log.keepFrom(shard, base.offset + 1)
+    if (this.#bases[shard]!.length === 0) await this.#deps.log.keepFrom(shard, base.offset + 1)
     if (this.#bases[shard]!.at(-1)?.offset === base.offset) return
-    const takenMs = this.#parts.clock.nowMs()
+    const takenMs = this.#deps.clock.nowMs()
     await this.#addBase(shard, base, takenMs)
   }
 
   #shown(shard: number): number {
-    return this.#parts.log.shardShown ?? shard
+    return this.#deps.log.shardShown ?? shard
   }
 
   async #addBase(shard: number, base: Base, takenMs: number): Promise<void> {
@@ -217,7 +217,7 @@ export class RemoteWrite {
       await this.#file.writeBase(shard, base, takenMs)
       this.#bases[shard]!.push(known)
     } catch (thrown) {
-      this.#parts.logger.error({ shard: this.#shown(shard), err: messageOf(thrown) }, 'cannot write down what remote write needs to go on after a crash') // prettier-ignore
+      this.#deps.logger.error({ shard: this.#shown(shard), err: messageOf(thrown) }, 'cannot write down what remote write needs to go on after a crash') // prettier-ignore
       this.#bases[shard]!.push({ ...known, unwritten: base })
     }
   }
@@ -236,7 +236,7 @@ export class RemoteWrite {
   }
 
   #start(key: string, url: string, identity: Identity, places: EndpointPlaces | undefined, client: HttpClient): Running {
-    const { log, clock, logger, userAgent } = this.#parts
+    const { log, clock, logger, userAgent } = this.#deps
     const [options, externalLabels] = identity
     const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
     const metrics = new EndpointMetrics(this.#metrics, name, url, options.protobufMessage !== 'prometheus.WriteRequest')
@@ -254,14 +254,14 @@ export class RemoteWrite {
     }
     const isBeside = options.metadata.send && options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
-    const beside = isBeside ? new SeriesMetadata({ metadata: this.#parts.metadata, clock, everyMs }) : undefined
+    const beside = isBeside ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const start = (wanted: EndpointPlaces): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
-      return new Endpoint({ options, relabel, log, shards: this.#shards, bases, places: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#parts.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
+      return new Endpoint({ options, relabel, log, shards: this.#shards, bases, places: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
     }
     const metadata =
       options.metadata.send && !isBeside
-        ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#parts.metadata })
+        ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
         : null
     running = { key, identity, start, client, metadata, metrics, endpoint: start(places ?? { done: [now], sending: [now] }) }
     return running
@@ -272,7 +272,7 @@ export class RemoteWrite {
     const from = { done: places.done.map((row) => row.slice()), sending: places.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
       const first = smallest(places.done.map((row) => row[shard * 2]!))
-      if (this.#parts.log.isMadeAnew?.(first) === true) return { offset: first - 1, publishers: [] }
+      if (this.#deps.log.isMadeAnew?.(first) === true) return { offset: first - 1, publishers: [] }
       const before = known.filter(({ offset }) => offset < first)
       for (const { offset, unwritten } of before.toReversed()) {
         const base = unwritten ?? this.#file.readBase(shard, offset)
@@ -292,7 +292,7 @@ export class RemoteWrite {
 
   #schedule(): void {
     this.#timer?.cancel()
-    this.#timer = this.#parts.clock.after(saveEveryMs, () => {
+    this.#timer = this.#deps.clock.after(saveEveryMs, () => {
       void this.#changes
         .run(() => (this.#timer === null ? Promise.resolve() : this.#saveAndKeep()))
         .finally(() => {
@@ -307,19 +307,19 @@ export class RemoteWrite {
       await this.#save(isEnding)
       if (!isEnding) await this.#keep()
     } catch (thrown) {
-      this.#parts.logger.error({ err: messageOf(thrown) }, 'cannot write down how far remote write has come: it is tried again')
+      this.#deps.logger.error({ err: messageOf(thrown) }, 'cannot write down how far remote write has come: it is tried again')
     }
   }
 
   async #save(isEnding: boolean): Promise<void> {
-    for (const { metrics } of this.#running) metrics.showSegment(this.#parts.log.segment)
+    for (const { metrics } of this.#running) metrics.showSegment(this.#deps.log.segment)
     const places = new Map(this.#running.map(({ key, endpoint }) => [key, endpoint.places()]))
     this.#saved = await this.#file.write(places, isEnding)
   }
 
   /** Adds new bases, drops samples beyond the limits, and releases unnecessary parts of the log. */
   async #keep(): Promise<void> {
-    const { log, clock, logger } = this.#parts
+    const { log, clock, logger } = this.#deps
     const { bytesMax, ageMsMax, newBaseBytes, newBaseAgeMs = Infinity } = this.#bounds
     const isFull = log.isFull === true
     const isOld = (takenMs: number): boolean => clock.nowMs() - takenMs > (isFull ? fullAgeMsMax : ageMsMax)
@@ -358,7 +358,7 @@ export class RemoteWrite {
 
   /** Whether all samples in the log have been sent. */
   get isLevel(): boolean {
-    const { log } = this.#parts
+    const { log } = this.#deps
     return this.#running.every(({ endpoint }) => this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard)))
   }
 
@@ -368,7 +368,7 @@ export class RemoteWrite {
   }
 
   /** Sends all samples that were read, while the receivers answer and until the deadline. The rest is sent after the next start. */
-  stop(deadlineMs = this.#parts.flushDeadlineMs): Promise<void> {
+  stop(deadlineMs = this.#deps.flushDeadlineMs): Promise<void> {
     return this.#changes.run(async () => {
       this.#timer?.cancel()
       this.#timer = null

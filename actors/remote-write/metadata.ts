@@ -5,10 +5,10 @@ import type { Logger } from '../../src/base/logger.ts'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { EndpointMetrics } from './metrics.ts'
-import { post, type PostParts } from './post.ts'
+import { post, type PostDependencies } from './post.ts'
 import { Wake } from './wake.ts'
 
-export type MetadataParts = PostParts &
+export type MetadataDependencies = PostDependencies &
   Readonly<{
     /** Returns one entry per metric. */
     metadata: () => Promise<readonly SentMetadata[]>
@@ -19,19 +19,19 @@ export type MetadataParts = PostParts &
 const message = { contentType: 'application/x-protobuf', version: '0.1.0' }
 
 export class MetadataSender {
-  readonly #parts: MetadataParts
+  readonly #deps: MetadataDependencies
   readonly #wake: Wake
   readonly #cancel = new Cancel()
   readonly #ended: Promise<void>
 
-  constructor(parts: MetadataParts) {
-    this.#parts = parts
-    this.#wake = new Wake(parts.clock)
+  constructor(deps: MetadataDependencies) {
+    this.#deps = deps
+    this.#wake = new Wake(deps.clock)
     this.#ended = this.#run()
   }
 
   async #run(): Promise<void> {
-    const { options, metadata, logger } = this.#parts
+    const { options, metadata, logger } = this.#deps
     const { sendIntervalMs } = options.metadata
     const entriesMax = Math.max(1, options.metadata.maxSamplesPerSend)
     for (;;) {
@@ -48,7 +48,7 @@ export class MetadataSender {
   }
 
   async #send(entries: readonly SentMetadata[]): Promise<void> {
-    const { options, metrics, logger, clock } = this.#parts
+    const { options, metrics, logger, clock } = this.#deps
     const { all } = metrics
     const { minBackoffMs, maxBackoffMs } = options.queue
     const body = encodeSnappy(encodeWriteV1([], entries))
@@ -56,7 +56,7 @@ export class MetadataSender {
     const untilMs = clock.monotonicMs() + options.metadata.sendIntervalMs
     let backOffMs = Math.max(1, minBackoffMs)
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {
-      const outcome = await post(this.#parts, message, body, attempt, this.#cancel)
+      const outcome = await post(this.#deps, message, body, attempt, this.#cancel)
       metrics.of(all.metadataBytes).inc(body.length)
       if (outcome.kind === 'taken') return metrics.of(all.metadata).inc(entries.length)
       if (outcome.kind === 'refused' || clock.monotonicMs() > untilMs) {

@@ -6,7 +6,7 @@ import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HttpClient } from '../../src/ports/http.ts'
 
-export type PostParts = Readonly<{ options: RemoteWriteOptions; client: HttpClient; clock: Clock; userAgent: string }>
+export type PostDependencies = Readonly<{ options: RemoteWriteOptions; client: HttpClient; clock: Clock; userAgent: string }>
 
 /** `afterMs` is the wait that the receiver asks for; 0 for none. */
 export type Outcome =
@@ -18,7 +18,7 @@ const shownBytes = 512
 
 /** Never rejects. */
 export async function post(
-  { options, client, clock, userAgent }: PostParts,
+  { options, client, clock, userAgent }: PostDependencies,
   message: Readonly<{ contentType: string; version: string }>,
   body: Uint8Array,
   attempt: number,

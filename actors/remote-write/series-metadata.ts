@@ -19,7 +19,7 @@ const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
 /** How long metadata is kept after the last report: targets stop reporting a metric when its series end, but stale markers are sent later. */
 const keptMs = 10 * 60_000
 
-export type SeriesMetadataParts = Readonly<{
+export type SeriesMetadataDependencies = Readonly<{
   metadata: () => Promise<readonly SentMetadata[]>
   clock: Clock
   /** The maximum time between two queries while there are unknown names. */
@@ -27,7 +27,7 @@ export type SeriesMetadataParts = Readonly<{
 }>
 
 export class SeriesMetadata {
-  readonly #parts: SeriesMetadataParts
+  readonly #deps: SeriesMetadataDependencies
   readonly #known = new Map<string, SentMetadata>()
   /** The time of the last report for each family. */
   readonly #toldMs = new Map<string, number>()
@@ -37,8 +37,8 @@ export class SeriesMetadata {
   /** The start time of the last completed query. */
   #knownMs = -Infinity
 
-  constructor(parts: SeriesMetadataParts) {
-    this.#parts = parts
+  constructor(deps: SeriesMetadataDependencies) {
+    this.#deps = deps
   }
 
   /** The metadata for a series with this name; null if it is not known yet, or doesn't exist. */
@@ -57,7 +57,7 @@ export class SeriesMetadata {
 
   /** Waits until all metadata that targets reported before a time (of the wall clock) is known, if they answer. Queries targets at most once per second. */
   async since(appendedMs: number): Promise<void> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     if (this.#knownMs > appendedMs) return
     await this.#asking
     if (this.#knownMs > appendedMs) return
@@ -67,11 +67,11 @@ export class SeriesMetadata {
   }
 
   #ask(): void {
-    if (this.#asking === null && this.#parts.clock.monotonicMs() - this.#askedMs >= this.#waitMs) void this.#askNow()
+    if (this.#asking === null && this.#deps.clock.monotonicMs() - this.#askedMs >= this.#waitMs) void this.#askNow()
   }
 
   #askNow(): Promise<void> {
-    const { metadata, clock, everyMs } = this.#parts
+    const { metadata, clock, everyMs } = this.#deps
     const startedMs = clock.nowMs()
     const done = (): void => {
       this.#asking = null

@@ -4,20 +4,20 @@ import { compareLabelSets } from '../../src/alerting/alerts/alert.ts'
 import type { AlertGroup } from '../../src/alerting/routing/alert-group.ts'
 import type { Route } from '../../src/alerting/routing/route.ts'
 import { compareText } from '../../src/model/labels.ts'
-import { RouteActor, type RouteParts } from './route.ts'
+import { RouteActor, type RouteDependencies } from './route.ts'
 
 export class Dispatcher {
   readonly tree: Route
   readonly #routes: ReadonlyMap<Route, RouteActor>
 
   /** @param before the dispatcher that is replaced by a reload. Groups of unchanged routes keep their alerts and their schedule. */
-  constructor(tree: Route, parts: RouteParts, before: Dispatcher | null) {
+  constructor(tree: Route, deps: RouteDependencies, before: Dispatcher | null) {
     this.tree = tree
     const old = new Map(Array.from(before === null ? [] : before.#routes.values(), (actor) => [actor.route.id, actor]))
     const routes = new Map<Route, RouteActor>()
     for (const route of tree.all()) {
       const same = old.get(route.id)
-      routes.set(route, new RouteActor(route, parts, same?.route.receiver === route.receiver ? same : null))
+      routes.set(route, new RouteActor(route, deps, same?.route.receiver === route.receiver ? same : null))
     }
     this.#routes = routes
   }

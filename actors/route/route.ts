@@ -13,7 +13,7 @@ import type { ActorRuntime } from '../runtime/runtime.ts'
 import { DueQueue } from './due-queue.ts'
 import { routeMachine, type RouteWork } from './machine.ts'
 
-export type RouteParts = Readonly<{
+export type RouteDependencies = Readonly<{
   runtime: ActorRuntime
   clock: Clock
   pipeline: Pick<Pipeline, 'flush' | 'lastToldMs' | 'untilUnmutedMs'>
@@ -35,7 +35,7 @@ type Entry = {
 
 export class RouteActor implements RouteWork {
   readonly route: Route
-  readonly #parts: RouteParts
+  readonly #deps: RouteDependencies
   readonly #groups = new Map<string, Entry>()
   readonly #queue = new DueQueue<AlertGroup>()
   /** New alerts since the last `commit`, by group. */
@@ -44,11 +44,11 @@ export class RouteActor implements RouteWork {
   /** The same route before a reload. Its groups continue with their schedule. */
   #before: RouteActor | null
 
-  constructor(route: Route, parts: RouteParts, before: RouteActor | null) {
+  constructor(route: Route, deps: RouteDependencies, before: RouteActor | null) {
     this.route = route
-    this.#parts = parts
+    this.#deps = deps
     this.#before = before
-    this.#actor = parts.runtime.start({
+    this.#actor = deps.runtime.start({
       id: `route ${route.id}`,
       kind: 'route',
       machine: routeMachine,
@@ -75,7 +75,7 @@ export class RouteActor implements RouteWork {
 
   commit(): void {
     if (this.#joined.size === 0) return
-    const { clock, decisions, events } = this.#parts
+    const { clock, decisions, events } = this.#deps
     const nowMs = clock.nowMs()
     for (const [entry, alerts] of this.#joined) {
       const { group } = entry
@@ -88,7 +88,7 @@ export class RouteActor implements RouteWork {
   }
 
   #begin(entry: Entry, alerts: readonly Alert[], nowMs: number): void {
-    const { clock, startMs } = this.#parts
+    const { clock, startMs } = this.#deps
     const { group } = entry
     const old = this.#before?.entryOf(group)
     if (old !== undefined && old.group.dueMs !== Infinity) {
@@ -120,7 +120,7 @@ export class RouteActor implements RouteWork {
     const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)
     const dueMs = startsAtMs + this.route.groupWaitMs
     if (dueMs >= nowMs) return dueMs
-    const toldMs = this.#parts.pipeline.lastToldMs(group)
+    const toldMs = this.#deps.pipeline.lastToldMs(group)
     if (toldMs === null) return nowMs
     const { groupIntervalMs } = this.route
     return toldMs + Math.max(1, Math.ceil((nowMs - toldMs) / groupIntervalMs)) * groupIntervalMs
@@ -134,7 +134,7 @@ export class RouteActor implements RouteWork {
     while (entry.flushing !== null) await entry.flushing
     const { group } = entry
     this.#queue.remove(group)
-    group.dueMs = this.#parts.clock.monotonicMs()
+    group.dueMs = this.#deps.clock.monotonicMs()
     await this.#flush(entry)
     return true
   }
@@ -146,19 +146,19 @@ export class RouteActor implements RouteWork {
 
   untilDueMs(): number | null {
     const { first } = this.#queue
-    return first === undefined ? null : Math.min(timerMsMax, Math.max(0, first.dueMs - this.#parts.clock.monotonicMs()))
+    return first === undefined ? null : Math.min(timerMsMax, Math.max(0, first.dueMs - this.#deps.clock.monotonicMs()))
   }
 
   /** Starts flushes for some of the due groups. The others follow after other routes had their turn. */
   flushDue(): void {
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     for (let i = 0; i < groupsPerTurn && this.#queue.first !== undefined && this.#queue.first.dueMs <= nowMs; i++) {
       void this.#flush(this.entryOf(this.#queue.take()!)!)
     }
   }
 
   #flush(entry: Entry): Promise<void> {
-    return (entry.flushing = this.#parts.pipeline.flush(entry.group).then(() => this.#flushed(entry)))
+    return (entry.flushing = this.#deps.pipeline.flush(entry.group).then(() => this.#flushed(entry)))
   }
 
   #flushed(entry: Entry): void {
@@ -168,7 +168,7 @@ export class RouteActor implements RouteWork {
       this.#groups.delete(labelsKey(group.labels))
       return
     }
-    const { clock, pipeline } = this.#parts
+    const { clock, pipeline } = this.#deps
     const nowMs = clock.monotonicMs()
     group.moveOn(nowMs)
     // Groups muted by a time interval are flushed when the interval ends, and from then on every `group_interval`

@@ -26,7 +26,7 @@ import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
 import { patientQuery } from './patient-query.ts'
 
-export type RuleManagerParts = Readonly<{
+export type RuleManagerDependencies = Readonly<{
   runtime: ActorRuntime
   query: QueryFunction
   selectLast: SelectLastFunction
@@ -68,7 +68,7 @@ type Running = {
  * Source: prometheus rules/manager.go.
  */
 export class RuleManager {
-  readonly #parts: RuleManagerParts
+  readonly #deps: RuleManagerDependencies
   readonly #environment: RuleEnvironment
   readonly #groups = new Map<string, Running>()
   readonly #leaving = new Set<Timer>()
@@ -81,9 +81,9 @@ export class RuleManager {
   #started = false
   #stopped = false
 
-  constructor(parts: RuleManagerParts) {
-    this.#parts = parts
-    const { query, selectLast, appender, clock, logger, tracer, flags, features, share } = parts
+  constructor(deps: RuleManagerDependencies) {
+    this.#deps = deps
+    const { query, selectLast, appender, clock, logger, tracer, flags, features, share } = deps
     this.#environment = {
       query: share === undefined ? query : patientQuery(query, clock),
       ...(share !== undefined && { wholeQuery: patientQuery(query, clock, true) }),
@@ -94,20 +94,20 @@ export class RuleManager {
       features,
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
-      metrics: new RuleMetrics(parts.metrics),
+      metrics: new RuleMetrics(deps.metrics),
       ...(tracer !== undefined && { tracer }),
       settings: ruleSettings([], 0),
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
-      pausedUntilMs: ({ file, name }) => parts.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
+      pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(slotIn(share, group)) === true }),
-      tell: (group, rule, alerts) => parts.firing?.tell(ruleKey(group, rule), alerts),
-      notify: (expr, alerts) => parts.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
+      tell: (group, rule, alerts) => deps.firing?.tell(ruleKey(group, rule), alerts),
+      notify: (expr, alerts) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
-    if (parts.firing !== undefined)
-      parts.firing.onRecall = () => {
+    if (deps.firing !== undefined)
+      deps.firing.onRecall = () => {
         for (const group of this.#groups.values()) if (group.actor !== null && group.state.shouldRestore) this.#inherit(group)
       }
-    this.#unshare = parts.share?.onChange(() => {
+    this.#unshare = deps.share?.onChange(() => {
       // The expressions have been parsed before, so this cannot fail
       void this.#changes.run(async () => (this.#options === null ? undefined : this.#apply(this.#options)))
     })
@@ -125,12 +125,12 @@ export class RuleManager {
   start(): void {
     this.#started = true
     for (const group of this.#groups.values()) this.#run(group)
-    if (this.#parts.share !== undefined && this.#expiring === null) this.#sendExpiringLater()
+    if (this.#deps.share !== undefined && this.#expiring === null) this.#sendExpiringLater()
   }
 
   /** In a hive, an evaluation may wait for other nodes for longer than its alerts are valid. */
   #sendExpiringLater(): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const startMs = clock.monotonicMs()
     if (this.#stopped) return
     this.#expiring = clock.after(expiringEveryMs, () => {
@@ -145,7 +145,7 @@ export class RuleManager {
     this.#stopped = true
     this.#unshare?.()
     this.#expiring?.cancel()
-    this.#parts.firing?.stop()
+    this.#deps.firing?.stop()
     for (const timer of this.#leaving) timer.cancel()
     this.#leaving.clear()
     for (const { state } of this.#groups.values()) state.cancel()
@@ -176,7 +176,7 @@ export class RuleManager {
 
   /** Follows an order to pause a group; see `pauseGroup` in protocols/bus/control.ts. */
   pause(order: Pause): readonly RuleGroupStatus[] {
-    this.#parts.pauses?.take([{ ...order, one: sharedFile(order.one) }])
+    this.#deps.pauses?.take([{ ...order, one: sharedFile(order.one) }])
     return this.#named(order.of, order.one).map(({ state }) => state.status())
   }
 
@@ -189,7 +189,7 @@ export class RuleManager {
 
   /** For long loops: lets other work of the thread run after every few milliseconds. */
   #pauses(): () => Promise<void> | undefined {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     let startMs = clock.monotonicMs()
     return () => {
       if (clock.monotonicMs() - startMs < sliceMs) return undefined
@@ -199,7 +199,7 @@ export class RuleManager {
 
   async #apply(options: RuleManagerOptions): Promise<void> {
     if (this.#stopped) return
-    const { share, flags } = this.#parts
+    const { share, flags } = this.#deps
     const pause = this.#pauses()
     const before = new Set(this.#options?.groups.map(groupKey))
     const configured = new Set(options.groups.map(groupKey))
@@ -220,7 +220,7 @@ export class RuleManager {
       const expressions: Expression[] = []
       if (!isSame) {
         for (const { expr } of group.rules) {
-          expressions.push(readExpression(expr, this.#parts.features))
+          expressions.push(readExpression(expr, this.#deps.features))
           await pause()
         }
       }
@@ -235,7 +235,7 @@ export class RuleManager {
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
     const moved = leaving.filter(([key]) => configured.has(key) && !wanted.has(key))
     // An evaluation that waits for samples would delay the groups that come to this node. The next node makes up for its slot
-    const timer = moved.length === 0 ? null : this.#parts.clock.after(movedWaitMs, () => moved.forEach(([, { state }]) => state.cancel()))
+    const timer = moved.length === 0 ? null : this.#deps.clock.after(movedWaitMs, () => moved.forEach(([, { state }]) => state.cancel()))
     await Promise.all(leaving.map(([, group]) => this.#end(group)))
     timer?.cancel()
     for (const [key, { state }] of leaving) {
@@ -256,7 +256,7 @@ export class RuleManager {
 
   #run(group: Running): void {
     if (group.actor !== null) return
-    const { clock, runtime, share } = this.#parts
+    const { clock, runtime, share } = this.#deps
     const { intervalMs, options, key } = group.state
     const phaseMs = groupPhaseMs(share === undefined ? options.file : sharedFile(options.file), options.name, intervalMs)
     const missedFromMs = share?.missedFromMs?.(slotIn(share, options)) ?? Infinity
@@ -291,7 +291,7 @@ export class RuleManager {
   }
 
   #inherit({ state, isTakenOver }: Running): void {
-    if (isTakenOver) state.inherit((rule) => this.#parts.firing?.of(ruleKey(state.options, rule)) ?? [])
+    if (isTakenOver) state.inherit((rule) => this.#deps.firing?.of(ruleKey(state.options, rule)) ?? [])
   }
 
   async #end({ actor }: Running): Promise<void> {
@@ -300,7 +300,7 @@ export class RuleManager {
 
   /** Waits for two intervals, because a renamed group or rule may write the same series again. */
   #endSeriesLater(state: GroupState): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const stoppedMs = clock.nowMs()
     const timer = clock.after(2 * state.intervalMs, () => {
       this.#leaving.delete(timer)

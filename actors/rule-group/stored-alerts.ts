@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { FiringAlerts, RuleAlerts } from './firing-alerts.ts'
 
-export type StoredAlertsParts = Readonly<{
+export type StoredAlertsDependencies = Readonly<{
   firing: Pick<FiringAlerts, 'all' | 'changes' | 'recall'>
   value: VersionedValue
   membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isCutOff' | 'hearingMs'>
@@ -19,7 +19,7 @@ const lookEveryMs = 1_000
 const bytesPerMsMax = 100
 
 export class StoredAlerts {
-  readonly #parts: StoredAlertsParts
+  readonly #deps: StoredAlertsDependencies
   #readMs = -Infinity
   /** What the servers have; null if another node may have written since. `changes`: the count of the news that it contains. */
   #stored: Readonly<{ version: number; isEmpty: boolean; changes?: number }> | null = null
@@ -27,8 +27,8 @@ export class StoredAlerts {
   #timer: Timer | null = null
   #stopped = false
 
-  constructor(parts: StoredAlertsParts) {
-    this.#parts = parts
+  constructor(deps: StoredAlertsDependencies) {
+    this.#deps = deps
     void this.#look()
   }
 
@@ -38,7 +38,7 @@ export class StoredAlerts {
   }
 
   async #look(): Promise<void> {
-    const { membership, firing, clock } = this.#parts
+    const { membership, firing, clock } = this.#deps
     const nowMs = clock.monotonicMs()
     try {
       // a node that has had contact since its last read has heard of everything that is stored
@@ -57,20 +57,20 @@ export class StoredAlerts {
 
   /** The living node with the lowest number writes. */
   get #isWriter(): boolean {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     const first = membership.table.nodes.find(({ number, state }) => state !== 'left' && membership.isAlive(number))
     return !this.#stopped && !membership.isCutOff && first?.number === membership.number
   }
 
   async #read(): Promise<RuleAlerts[]> {
-    const found = await this.#parts.value.read()
+    const found = await this.#deps.value.read()
     const rules = found === null ? [] : (decodePeerMessage(found.value) as RuleAlerts[])
     this.#stored = { version: found?.version ?? 0, isEmpty: rules.length === 0 }
     return rules
   }
 
   async #write(): Promise<void> {
-    const { value, firing, clock } = this.#parts
+    const { value, firing, clock } = this.#deps
     if (this.#stored === null) await this.#read()
     const stored = this.#stored!
     const { changes } = firing

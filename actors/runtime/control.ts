@@ -7,22 +7,22 @@ import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjectOf, type Channel } from '../../protocols/bus/control.ts'
 
-export type ControlParts = Readonly<{ bus: Bus; node: string; logger: Logger; metrics: MetricsRegistry }>
+export type ControlDependencies = Readonly<{ bus: Bus; node: string; logger: Logger; metrics: MetricsRegistry }>
 
 /** A node takes a configuration only when evaluations and requests under the old one have ended, which may take long. */
 export const assignDeadlineMs = 300_000
 
 export class ControlPlane {
   readonly node: string
-  readonly #parts: ControlParts
+  readonly #deps: ControlDependencies
   readonly #answered
   readonly #failed
   #open = 0
 
-  constructor(parts: ControlParts) {
-    this.#parts = parts
-    this.node = parts.node
-    const { metrics } = parts
+  constructor(deps: ControlDependencies) {
+    this.#deps = deps
+    this.node = deps.node
+    const { metrics } = deps
     this.#answered = metrics.counter('promhive_control_requests_total', 'Questions and orders this node was sent over the bus.', [
       'channel',
     ])
@@ -31,7 +31,7 @@ export class ControlPlane {
 
   /** Answers requests on a channel. Errors go back to the caller; other than PromhiveErrors, they are bugs and also logged. Returns a function that unsubscribes. */
   answer<Q, A>(channel: Channel<Q, A>, handler: (question: Q) => A | Promise<A>): () => void {
-    const { bus, logger } = this.#parts
+    const { bus, logger } = this.#deps
     const answered = this.#answered.labels(channel.name)
     const failed = this.#failed.labels(channel.name)
     return bus.subscribe(subjectOf(this.node, channel), (message, reply) => {
@@ -60,11 +60,11 @@ export class ControlPlane {
 
   /** Asks a node, by default this one. Rejects with that node's error, UNAVAILABLE where no node answers, or QUERY_TIMEOUT after the deadline. */
   async ask<Q, A>(channel: Channel<Q, A>, question: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
-    return (await this.#parts.bus.request(subjectOf(node, channel), { body: question }, deadlineMs)).body as A
+    return (await this.#deps.bus.request(subjectOf(node, channel), { body: question }, deadlineMs)).body as A
   }
 
   /** Sends a message to a node without waiting for an answer. */
   tell<Q>(channel: Channel<Q, null>, news: Q, node = this.node): void {
-    this.#parts.bus.publish(subjectOf(node, channel), { body: news })
+    this.#deps.bus.publish(subjectOf(node, channel), { body: news })
   }
 }

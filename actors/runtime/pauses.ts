@@ -10,20 +10,20 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../src/ports/disk.ts'
 import { pauseMsMax, type Pause } from '../../protocols/bus/control.ts'
 
-export type PausesParts = Readonly<{ disk: Disk; clock: Clock; dataDirectory: string; logger: Logger }>
+export type PausesDependencies = Readonly<{ disk: Disk; clock: Clock; dataDirectory: string; logger: Logger }>
 
 const kind = textOf((value) => value === 'target' || value === 'group', 'target or group') as Shape<Pause['kind']>
 const fileShape = list(object({ kind, of: text, one: text, untilMs: count, orderedMs: count }))
 
 export class Pauses {
-  readonly #parts: PausesParts
+  readonly #deps: PausesDependencies
   readonly #path: string
   readonly #pauses = new Map<string, Pause>()
 
-  constructor(parts: PausesParts) {
-    this.#parts = parts
-    this.#path = `${parts.dataDirectory}/promhive/pauses.json`
-    const { disk, logger } = parts
+  constructor(deps: PausesDependencies) {
+    this.#deps = deps
+    this.#path = `${deps.dataDirectory}/promhive/pauses.json`
+    const { disk, logger } = deps
     try {
       if (disk.exists(this.#path)) for (const pause of fileShape(JSON.parse(utf8Text(disk.read(this.#path))), '')) this.#set(pause)
     } catch (thrown) {
@@ -43,12 +43,12 @@ export class Pauses {
     const common = this.#pauses.get(keyOf(of, name, ''))
     // the latest order counts
     const pause = own === undefined || (common !== undefined && common.orderedMs > own.orderedMs) ? common : own
-    return pause !== undefined && pause.untilMs > this.#parts.clock.nowMs() ? pause.untilMs : 0
+    return pause !== undefined && pause.untilMs > this.#deps.clock.nowMs() ? pause.untilMs : 0
   }
 
   /** Follows orders of users, unless a later order about the same is known. The orders are on the disk when this returns. */
   take(orders: readonly Pause[]): void {
-    const { disk, clock, dataDirectory } = this.#parts
+    const { disk, clock, dataDirectory } = this.#deps
     const news = orders.filter((order) => isLater(order, this.#pauses.get(keyOf(order.kind, order.of, order.one))))
     if (news.length === 0) return
     for (const order of news) this.#set(order)

@@ -6,9 +6,9 @@ import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { xstateClock, type MachineClock } from './clock.ts'
-import { SupervisedActor, type ActorHandle, type ActorParts, type ActorSpec, type Known } from './supervised.ts'
+import { SupervisedActor, type ActorHandle, type ActorDependencies, type ActorSpec, type Known } from './supervised.ts'
 
-export type RuntimeParts = Readonly<{
+export type RuntimeDependencies = Readonly<{
   clock: Clock
   random: Pick<Rng, 'next'>
   logger: Logger
@@ -27,19 +27,19 @@ export type ActorStatusLine = Readonly<{
 }>
 
 export class ActorRuntime {
-  readonly #parts: RuntimeParts
+  readonly #deps: RuntimeDependencies
   readonly #machineClock: MachineClock
   /** Actors in the order they were started. */
   readonly #actors = new Set<Known>()
   /** By kind: the parts that its actors share. */
-  readonly #kinds = new Map<string, ActorParts>()
+  readonly #kinds = new Map<string, ActorDependencies>()
   readonly #metrics
   #stopping = false
 
-  constructor(parts: RuntimeParts) {
-    this.#parts = parts
-    this.#machineClock = xstateClock(parts.clock)
-    const { metrics } = parts
+  constructor(deps: RuntimeDependencies) {
+    this.#deps = deps
+    this.#machineClock = xstateClock(deps.clock)
+    const { metrics } = deps
     this.#metrics = {
       running: metrics.gauge('promhive_actors', 'Actors by kind.', ['kind']),
       messages: metrics.counter('promhive_actor_messages_total', 'Messages actors took from their mailboxes.', ['kind']),
@@ -66,8 +66,8 @@ export class ActorRuntime {
     return actor
   }
 
-  #shared(kind: string): ActorParts {
-    const { clock, random, logger } = this.#parts
+  #shared(kind: string): ActorDependencies {
+    const { clock, random, logger } = this.#deps
     const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
     snapshotFailures.labels(kind)
     const [taken, turnedAway, again] = [messages, refused, restarts].map((metric) => metric.labels(kind))
@@ -106,7 +106,7 @@ export class ActorRuntime {
    */
   async stop(deadlineMs: number): Promise<string[]> {
     this.#stopping = true
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const endMs = clock.monotonicMs() + deadlineMs
     const late: string[] = []
     const actors = [...this.#actors].reverse()

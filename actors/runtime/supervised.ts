@@ -51,7 +51,7 @@ export type ActorSpec<M extends AnyStateMachine> = Readonly<{
 export type ActorStatus = 'starting' | 'running' | 'waiting' | 'done' | 'stopped'
 
 /** What all actors of a kind share. */
-export type ActorParts = Readonly<{
+export type ActorDependencies = Readonly<{
   clock: Clock
   machineClock: MachineClock
   random: Pick<Rng, 'next'>
@@ -90,7 +90,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   status: ActorStatus = 'starting'
   restarts = 0
   readonly #spec: ActorSpec<M>
-  readonly #parts: ActorParts
+  readonly #deps: ActorDependencies
   /** Waiting events. There is an actor for every target, so the array is only made when an event has to wait. */
   #mailbox: EventFromLogic<M>[] | null = null
   #actor: Actor<M> | null = null
@@ -104,9 +104,9 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   #stopping = false
   #waiters: (() => void)[] | null = null
 
-  constructor(spec: ActorSpec<M>, parts: ActorParts) {
+  constructor(spec: ActorSpec<M>, deps: ActorDependencies) {
     this.#spec = spec
-    this.#parts = parts
+    this.#deps = deps
   }
 
   get id(): string {
@@ -135,7 +135,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
 
   send(event: EventFromLogic<M>): boolean {
     if (this.#hasEnded || this.waitingMessages >= (this.#spec.messagesMax ?? limits.mailboxMessagesMax)) {
-      this.#parts.counts.refused()
+      this.#deps.counts.refused()
       return false
     }
     ;(this.#mailbox ??= []).push(event)
@@ -160,7 +160,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
 
   #endsWithin(deadlineMs: number): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = deadlineMs === Infinity ? null : this.#parts.clock.after(deadlineMs, () => resolve(false))
+      const timer = deadlineMs === Infinity ? null : this.#deps.clock.after(deadlineMs, () => resolve(false))
       void this.ended.then(() => {
         timer?.cancel()
         resolve(this.status === 'done')
@@ -171,7 +171,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   /** Starts the machine. The runtime calls this first, then the actor itself after each failure. */
   start(): void {
     const { machine, input } = this.#spec
-    const { clock, machineClock } = this.#parts
+    const { clock, machineClock } = this.#deps
     if (this.#stopping || this.#hasEnded) return
     let actor: Actor<M>
     try {
@@ -204,7 +204,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   }
 
   #fail(thrown: unknown): void {
-    const { clock, random, logger, counts } = this.#parts
+    const { clock, random, logger, counts } = this.#deps
     const { onFailure, restart } = this.#spec
     const policy = restart === undefined ? restartDefault : { ...restartDefault, ...restart }
     this.#failed = this.#actor?.getSnapshot() ?? this.#failed
@@ -241,7 +241,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
       while (this.#actor !== null && this.status === 'running' && !this.#stopping && this.waitingMessages > 0) {
         if (this.#spec.busy?.(this.#actor.getSnapshot()) === true) break
         const event = this.#mailbox!.shift()!
-        this.#parts.counts.messages()
+        this.#deps.counts.messages()
         this.#actor.send(event)
       }
     } finally {
@@ -257,11 +257,11 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     const actor = this.#actor
     this.#actor = null
     actor?.stop()
-    this.#parts.ended(this)
+    this.#deps.ended(this)
     try {
       this.#spec.onEnd?.(status)
     } catch (thrown) {
-      this.#parts.logger.error({ actor: this.id, err: messageOf(thrown) }, 'Cannot tidy up after an actor that ended')
+      this.#deps.logger.error({ actor: this.id, err: messageOf(thrown) }, 'Cannot tidy up after an actor that ended')
     }
     for (const waiter of this.#waiters?.splice(0) ?? []) waiter()
   }

@@ -24,7 +24,7 @@ export interface Payload {
   message(data: Uint8Array): void
 }
 
-export type GossipParts = Readonly<{
+export type GossipDependencies = Readonly<{
   self: MemberNode
   options: GossipOptions
   clock: Clock
@@ -45,7 +45,7 @@ const streamsMax = 128
 
 export class Gossip {
   readonly members: Members
-  readonly #parts: GossipParts
+  readonly #deps: GossipDependencies
   readonly #wire: Wire
   readonly #prober: Prober
   readonly #broadcasts = new Broadcasts()
@@ -56,10 +56,10 @@ export class Gossip {
   #streams = 0
   #closed = false
 
-  private constructor(parts: GossipParts, wire: Wire) {
-    this.#parts = parts
+  private constructor(deps: GossipDependencies, wire: Wire) {
+    this.#deps = deps
     this.#wire = wire
-    const { self, options, clock, rng, events } = parts
+    const { self, options, clock, rng, events } = deps
     this.#fanOut = Math.max(Math.floor(options.peers.length / 2), fanOutMin)
     this.members = new Members(self, clock, rng, options.probeIntervalMs, {
       ...events,
@@ -82,7 +82,7 @@ export class Gossip {
 
   /** @param open gives the wire, and the address it is reached at */
   static async open(
-    parts: Omit<GossipParts, 'self'> & Readonly<{ name: string }>,
+    deps: Omit<GossipDependencies, 'self'> & Readonly<{ name: string }>,
     open: (events: WireEvents) => Promise<Readonly<{ wire: Wire; advertised: NodeAddress }>>,
   ): Promise<Gossip> {
     let gossip: Gossip | null = null
@@ -90,11 +90,11 @@ export class Gossip {
       packet: (packet, from) => gossip?.onPacket(packet, from),
       stream: (stream) => (gossip === null ? stream.close() : void gossip.onStream(stream)),
     })
-    return (gossip = new Gossip({ ...parts, self: { name: parts.name, address: advertised } }, wire))
+    return (gossip = new Gossip({ ...deps, self: { name: deps.name, address: advertised } }, wire))
   }
 
   get self(): MemberNode {
-    return this.#parts.self
+    return this.#deps.self
   }
   get health(): number {
     return this.#prober.health
@@ -118,7 +118,7 @@ export class Gossip {
   /** Sends the first of several changes immediately, and the others in the next round. */
   #scheduleSpread(): void {
     if (this.#spreading !== null || this.#closed) return
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     this.#spreading = clock.after(Math.max(0, this.#spreadMs + options.gossipIntervalMs - clock.monotonicMs()), () => {
       this.#spreading = null
       this.#spreadMs = clock.monotonicMs()
@@ -130,12 +130,12 @@ export class Gossip {
     })
   }
   #send(messages: readonly Uint8Array[], to: NodeAddress): void {
-    if (!this.#closed) this.#wire.send(encodePacket(messages, this.#parts.options.label), to)
+    if (!this.#closed) this.#wire.send(encodePacket(messages, this.#deps.options.label), to)
   }
 
   onPacket(packet: Uint8Array, from: NodeAddress): void {
     if (this.#closed) return
-    const { options, logger } = this.#parts
+    const { options, logger } = this.#deps
     try {
       decodePacket(packet, options.label, (bytes) => this.#onMessage(decodeMessage(bytes), from))
     } catch (thrown) {
@@ -154,19 +154,19 @@ export class Gossip {
         return this.#prober.onAnswer(message)
       case 'alive':
         members.alive(message)
-        return this.#parts.events.heardAlive(message.node)
+        return this.#deps.events.heardAlive(message.node)
       case 'suspect':
         return members.suspect(message)
       case 'dead':
         return members.dead(message)
       case 'user':
-        return this.#parts.payload.message(message.data)
+        return this.#deps.payload.message(message.data)
     }
   }
 
   /** Handles a stream that another member opened: reads one message, and sends an answer if one is expected. */
   async onStream(stream: Stream): Promise<void> {
-    const { options, clock, logger, payload, self } = this.#parts
+    const { options, clock, logger, payload, self } = this.#deps
     if (this.#closed || this.#streams >= streamsMax) return stream.close()
     this.#streams++
     try {
@@ -190,18 +190,18 @@ export class Gossip {
   }
 
   #encodeAll(join: boolean, label: string): Uint8Array {
-    return encodePushPull({ join, nodes: this.members.entries(), state: this.#parts.payload.encode() }, label)
+    return encodePushPull({ join, nodes: this.members.entries(), state: this.#deps.payload.encode() }, label)
   }
   #merge({ nodes, state }: PushPull): void {
     if (this.#closed) return
     this.members.merge(nodes)
-    for (const { name, state: nodeState } of nodes) if (nodeState === 'alive') this.#parts.events.heardAlive(name)
-    if (state.length > 0) this.#parts.payload.merge(state)
+    for (const { name, state: nodeState } of nodes) if (nodeState === 'alive') this.#deps.events.heardAlive(name)
+    if (state.length > 0) this.#deps.payload.merge(state)
   }
 
   /** Exchanges all data with another member. @throws PromhiveError if it does not answer, or violates the protocol */
   async exchange(to: NodeAddress, join: boolean): Promise<void> {
-    const answer = await this.#request(to, this.#encodeAll(join, this.#parts.options.label), this.#parts.options.tcpTimeoutMs)
+    const answer = await this.#request(to, this.#encodeAll(join, this.#deps.options.label), this.#deps.options.tcpTimeoutMs)
     if (answer.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${answer.message}`)
     if (answer.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${answer.kind}`)
     this.#merge(answer)
@@ -211,8 +211,8 @@ export class Gossip {
   async ask(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
-      await stream.write(encodeStreamMessage(encodeMessage(ping), this.#parts.options.label))
-      const answer = await readMessage(stream, '', this.#parts.clock, timeoutMs)
+      await stream.write(encodeStreamMessage(encodeMessage(ping), this.#deps.options.label))
+      const answer = await readMessage(stream, '', this.#deps.clock, timeoutMs)
       return answer.kind === 'ack' && answer.sequence === ping.sequence
     } catch (thrown) {
       // a member with another name closes the stream without an answer
@@ -224,7 +224,7 @@ export class Gossip {
   }
 
   async #request(to: NodeAddress, message: Uint8Array, timeoutMs: number): Promise<StreamMessage> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const stream = await this.#wire.open(to, timeoutMs)
     try {
       await withDeadline(clock, stream, timeoutMs, stream.write(message))
@@ -236,7 +236,7 @@ export class Gossip {
 
   /** Sends a change that is too large for a packet. */
   async sendLarge(data: Uint8Array, to: NodeAddress): Promise<void> {
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     const stream = await this.#wire.open(to, options.tcpTimeoutMs)
     try {
       await withDeadline(
@@ -254,7 +254,7 @@ export class Gossip {
 
   #scheduleExchange(delayMs: number): void {
     if (this.#closed) return
-    const { clock, options, logger } = this.#parts
+    const { clock, options, logger } = this.#deps
     this.#exchanging = clock.after(delayMs, () => {
       const [other] = this.members.others(1, 'alive')
       const done = other === undefined ? Promise.resolve() : this.exchange(other.address, false)
@@ -267,7 +267,7 @@ export class Gossip {
   /** Tells all members that this one leaves, and closes. */
   async close(): Promise<void> {
     if (this.#closed) return
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     const goodbye = encodeMessage(this.members.leave())
     const others = this.members.others(Infinity)
     for (let round = 0; round < 3 && others.length > 0; round++) {

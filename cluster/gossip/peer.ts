@@ -29,7 +29,7 @@ export interface SharedState {
   merge(data: Uint8Array, passOn: boolean): void
 }
 
-export type PeerParts = Readonly<{
+export type PeerDependencies = Readonly<{
   sockets: Sockets
   clock: Clock
   random: Random
@@ -56,7 +56,13 @@ export class GossipPeer {
   #closed = false
   #pruning: Timer
 
-  constructor(gossip: Gossip, reconnector: Reconnector, options: GossipOptions, { clock, logger }: PeerParts, metrics: GossipMetrics) {
+  constructor(
+    gossip: Gossip,
+    reconnector: Reconnector,
+    options: GossipOptions,
+    { clock, logger }: PeerDependencies,
+    metrics: GossipMetrics,
+  ) {
     this.#gossip = gossip
     this.#reconnector = reconnector
     this.#clock = clock
@@ -117,8 +123,8 @@ export class GossipPeer {
 }
 
 /** Listens, and begins to join the others. @throws PromhiveError if an address is invalid or in use */
-export async function openPeer(options: GossipOptions, parts: PeerParts): Promise<GossipPeer> {
-  const { sockets, clock, random, logger, metrics: registry, states } = parts
+export async function openPeer(options: GossipOptions, deps: PeerDependencies): Promise<GossipPeer> {
+  const { sockets, clock, random, logger, metrics: registry, states } = deps
   const listen = parseAddress(options.listenAddress, 'listen address')
   const configured = options.peers.map((peer) => parseAddress(peer, 'peer address'))
   const name = options.peerName === '' ? newName(clock.nowMs(), random) : options.peerName
@@ -225,7 +231,7 @@ export async function openPeer(options: GossipOptions, parts: PeerParts): Promis
     }
   }
   reconnector = new Reconnector(gossip, configured, options, sockets, clock, logger, metrics)
-  return new GossipPeer(gossip, reconnector, options, parts, metrics)
+  return new GossipPeer(gossip, reconnector, options, deps, metrics)
 }
 
 const crockford = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'

@@ -12,7 +12,7 @@ import { otlpTypes, type OtlpOutcome } from './answer.ts'
 import { OtlpDecoder, type OtlpOptions } from './decoder.ts'
 import { protobufOfJson } from './json.ts'
 
-export type OtlpReceiverParts = Readonly<{
+export type OtlpReceiverDependencies = Readonly<{
   appender: Appender
   clock: SliceClock & Readonly<{ nowMs: () => number }>
   logger: Logger
@@ -28,7 +28,7 @@ const taken: OtlpOutcome = { status: 200, message: '', rejected: 0, retryAfterSe
 const refused = (message: string): OtlpOutcome => ({ ...taken, status: 400, message })
 
 export class OtlpReceiver {
-  readonly #parts: OtlpReceiverParts
+  readonly #deps: OtlpReceiverDependencies
   readonly #warnings: Numbers
   readonly #exemplarsOutOfOrder: Numbers
   #decoder: OtlpDecoder | null = null
@@ -36,9 +36,9 @@ export class OtlpReceiver {
   /** Messages are handled one at a time, because they share the decoder's columns. */
   #turn: Promise<void> | null = null
 
-  constructor(parts: OtlpReceiverParts) {
-    this.#parts = parts
-    const { metrics } = parts
+  constructor(deps: OtlpReceiverDependencies) {
+    this.#deps = deps
+    const { metrics } = deps
     this.#warnings = metrics.counter(
       'prometheus_api_otlp_translation_warnings_total',
       'The total number of warnings produced while translating OTLP metrics to the Prometheus model, by category.',
@@ -70,7 +70,7 @@ export class OtlpReceiver {
     try {
       const bytes = contentType === json ? protobufOfJson(body) : body
       const decoder = this.#current()
-      const { clock } = this.#parts
+      const { clock } = this.#deps
       const steps = decoder.steps(bytes, clock.nowMs())
       while (takeSlice(steps, clock) === null) await clock.sleep(0)
       this.#warn(decoder)
@@ -93,11 +93,11 @@ export class OtlpReceiver {
 
   /** The decoder for the current configuration. Another configuration converts the same data to other series, so it needs a new decoder. */
   #current(): OtlpDecoder {
-    const options = this.#parts.options()
+    const options = this.#deps.options()
     if (this.#decoder === null || options !== this.#options) {
       this.close()
-      const cache = { bytesMax: 256 << 20, entriesMax: 2_000_000, idleMs: 10 * 60_000, seed: this.#parts.seed }
-      this.#decoder = new OtlpDecoder(this.#parts.appender, cache, options)
+      const cache = { bytesMax: 256 << 20, entriesMax: 2_000_000, idleMs: 10 * 60_000, seed: this.#deps.seed }
+      this.#decoder = new OtlpDecoder(this.#deps.appender, cache, options)
       this.#options = options
     }
     return this.#decoder
@@ -108,7 +108,7 @@ export class OtlpReceiver {
     let rejected = points - pointsTaken
     const more = decoder.problemCount - problems.length
     try {
-      const { appender } = this.#parts
+      const { appender } = this.#deps
       // Batches of one resource may arrive in any order, so the storage often has a newer sample of target_info and rejects this one.
       const infos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
       const appending = decoder.zeros.append(appender, decoder.columns)
@@ -145,12 +145,12 @@ export class OtlpReceiver {
       this.#warnings.labels('histogram_plus_inf_bound').inc(infiniteBounds)
       warnings.push(`${infiniteBounds} histogram data points have an explicit +Inf bound, le="+Inf" is taken from count`)
     }
-    if (warnings.length > 0) this.#parts.logger.warn({ warnings }, 'Warnings translating OTLP metrics')
+    if (warnings.length > 0) this.#deps.logger.warn({ warnings }, 'Warnings translating OTLP metrics')
   }
 
   #failed(thrown: unknown): OtlpOutcome {
     const isKnown = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
-    this.#parts.logger.error({ err: messageOf(thrown) }, 'Error while storing OTLP metrics')
+    this.#deps.logger.error({ err: messageOf(thrown) }, 'Error while storing OTLP metrics')
     // not 500, because senders discard the data after that
     return { ...taken, status: 503, message: messageOf(thrown), retryAfterSeconds: isKnown ? 5 : 30 }
   }

@@ -41,16 +41,16 @@ export class QuantileStream {
 
   /** NaN if there were no observations. */
   quantile(quantile: number): number {
-    const parts = this.#parts
-    if (parts.length === 0) return NaN
+    const deps = this.#parts
+    if (deps.length === 0) return NaN
     let wanted = Math.ceil(quantile * this.#count)
     wanted += Math.ceil(this.#error(wanted) / 2)
     let rank = 0
-    for (let i = 1; i < parts.length; i++) {
-      rank += parts[i - 1]!.width
-      if (rank + parts[i]!.width + parts[i]!.delta > wanted) return parts[i - 1]!.value
+    for (let i = 1; i < deps.length; i++) {
+      rank += deps[i - 1]!.width
+      if (rank + deps[i]!.width + deps[i]!.delta > wanted) return deps[i - 1]!.value
     }
-    return parts.at(-1)!.value
+    return deps.at(-1)!.value
   }
 
   /** Allowed number of ranks between two values at this rank. */

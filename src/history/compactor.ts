@@ -26,7 +26,7 @@ const cacheBytes = 8 << 20
 /** Series checked between two pauses. */
 const seriesPerStep = 64
 
-export type CompactorParts = Readonly<{
+export type CompactorDependencies = Readonly<{
   bucket: Bucket
   disk: Disk
   clock: Clock
@@ -42,27 +42,27 @@ export type CompactionResult =
   Readonly<{ kind: 'written' }> | Readonly<{ kind: 'empty' }> | Readonly<{ kind: 'failed'; blamed: readonly string[]; why: string }>
 
 /** Whether the blocks, their copies and the new block fit on the disk, and as much again stays free. */
-export function hasRoomFor({ parents }: CompactionJob, { disk, directory }: Pick<CompactorParts, 'disk' | 'directory'>): boolean {
+export function hasRoomFor({ parents }: CompactionJob, { disk, directory }: Pick<CompactorDependencies, 'disk' | 'directory'>): boolean {
   disk.makeDirectory(directory)
   return disk.space(directory).freeBytes >= 4 * parents.reduce((sum, entry) => sum + entry.bytes, 0)
 }
 
 /** Carries out a job. The old blocks stay. Throws as the bucket and the disk do. */
-export async function compactHistory(job: CompactionJob, labels: Labels, parts: CompactorParts): Promise<CompactionResult> {
-  const { bucket, disk, clock, logger, directory, node } = parts
+export async function compactHistory(job: CompactionJob, labels: Labels, deps: CompactorDependencies): Promise<CompactionResult> {
+  const { bucket, disk, clock, logger, directory, node } = deps
   const { parents, resolutionMs } = job
   const from = parents[0]!.block.resolutionMs
   disk.remove(directory)
   disk.makeDirectory(directory)
   try {
     for (const { block } of parents)
-      for await (const page of bucket.list(`${block.ulid}/`)) for (const { key, sizeBytes } of page) await download(parts, key, sizeBytes)
+      for await (const page of bucket.list(`${block.ulid}/`)) for (const { key, sizeBytes } of page) await download(deps, key, sizeBytes)
     let meta: BlockMeta | null
     try {
-      meta = await merged(job, parts)
+      meta = await merged(job, deps)
     } catch (thrown) {
       if (!isOfBlocks(thrown)) throw thrown
-      return { kind: 'failed', blamed: await blamedFor(job, parts), why: messageOf(thrown) }
+      return { kind: 'failed', blamed: await blamedFor(job, deps), why: messageOf(thrown) }
     }
     if (meta === null) return { kind: 'empty' }
     // what two nodes make of the same blocks may differ in bytes
@@ -88,7 +88,10 @@ export async function compactHistory(job: CompactionJob, labels: Labels, parts: 
 }
 
 /** Writes the new block beside the downloaded ones. Null: it would be empty. */
-async function merged({ parents, resolutionMs }: CompactionJob, { disk, clock, directory }: CompactorParts): Promise<BlockMeta | null> {
+async function merged(
+  { parents, resolutionMs }: CompactionJob,
+  { disk, clock, directory }: CompactorDependencies,
+): Promise<BlockMeta | null> {
   const from = parents[0]!.block.resolutionMs
   const readers: BlockReader[] = []
   try {
@@ -117,7 +120,7 @@ function isOfBlocks(thrown: unknown): boolean {
 }
 
 /** The blocks that cannot be read to their end. If all can, they do not go together, and each of them is to blame. */
-async function blamedFor({ parents }: CompactionJob, { disk, clock, directory }: CompactorParts): Promise<string[]> {
+async function blamedFor({ parents }: CompactionJob, { disk, clock, directory }: CompactorDependencies): Promise<string[]> {
   const all = parents.map(({ block }) => block.ulid)
   const damaged: string[] = []
   for (const ulid of all) {
@@ -143,7 +146,7 @@ async function blamedFor({ parents }: CompactionJob, { disk, clock, directory }:
   return damaged.length > 0 ? damaged : all
 }
 
-async function download({ bucket, disk, directory }: CompactorParts, key: string, sizeBytes: number): Promise<void> {
+async function download({ bucket, disk, directory }: CompactorDependencies, key: string, sizeBytes: number): Promise<void> {
   const path = `${directory}/${key}`
   disk.makeDirectory(path.slice(0, path.lastIndexOf('/')))
   const file = disk.open(path, 'create')

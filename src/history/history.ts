@@ -40,7 +40,7 @@ export type HistoryOptions = Readonly<{
   /** What this server does to its blocks in the bucket. Default: nothing. */
   maintenance?: MaintenanceOptions
 }>
-export type HistoryParts = Readonly<{
+export type HistoryDependencies = Readonly<{
   bucket: Bucket
   disk: Disk
   clock: Clock
@@ -89,7 +89,7 @@ const firstListMs = 10_000
 
 export class History {
   readonly #options: HistoryOptions
-  readonly #parts: HistoryParts
+  readonly #deps: HistoryDependencies
   readonly #bucket: GuardedBucket
   readonly #catalogs: CatalogReader
   readonly #files: FetchedFiles
@@ -107,24 +107,24 @@ export class History {
   #timer: Timer | null = null
   #closed = false
 
-  constructor(options: HistoryOptions, parts: HistoryParts) {
-    const { clock, disk } = parts
+  constructor(options: HistoryOptions, deps: HistoryDependencies) {
+    const { clock, disk } = deps
     this.#options = options
-    this.#parts = parts
-    this.#bucket = new GuardedBucket(parts.bucket, clock)
+    this.#deps = deps
+    this.#bucket = new GuardedBucket(deps.bucket, clock)
     this.#catalogs = new CatalogReader(this.#bucket, clock)
     this.#catalogs.remember(readCatalog(disk, this.#catalogFile))
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
-      ...parts,
+      ...deps,
       bucket: this.#bucket,
       directory: `${options.directory}/compacting`,
       ...(options.node !== undefined && { node: options.node }),
     })
     this.#reader = new HistoryReader(new Fetcher(this.#bucket, this.#files), options.identity)
     this.#uploader = new Uploader({
-      ...parts,
+      ...deps,
       bucket: this.#bucket,
       directory: waitingDirectory(options.directory),
       list: async () => {
@@ -153,7 +153,7 @@ export class History {
   async ship(window: HiveWindow): Promise<void> {
     const { externalLabels: labels } = this.#identity
     const { directory, node = '' } = this.#options
-    await mergeWindow(window, waitingDirectory(directory), { labels, node }, this.#parts)
+    await mergeWindow(window, waitingDirectory(directory), { labels, node }, this.#deps)
     await this.upload()
   }
 
@@ -167,17 +167,17 @@ export class History {
     this.#identity = identity
     this.#reader.identify(identity)
     this.#reader.use(this.#catalog.blocks)
-    this.#parts.listed?.(this.status())
+    this.#deps.listed?.(this.status())
   }
 
   /** Lists the bucket now, or waits for the list that is being made. The first call also starts listing at regular intervals, even if it fails. */
   list(): Promise<void> {
     this.#listing ??= this.#list().finally(() => {
       this.#listing = null
-      this.#parts.listed?.(this.status())
+      this.#deps.listed?.(this.status())
       this.#timer?.cancel()
       const waitMs = this.#bucket.trouble === null ? this.#options.listEveryMs : retryMs
-      if (!this.#closed) this.#timer = this.#parts.clock.after(waitMs, () => void this.list().catch(() => {}))
+      if (!this.#closed) this.#timer = this.#deps.clock.after(waitMs, () => void this.list().catch(() => {}))
     })
     return this.#listing
   }
@@ -261,7 +261,7 @@ export class History {
 
   /** Time up to which this server itself has uploaded samples. Blocks of its replicas do not count, nor do blocks that a wrong clock has dated in the future. */
   #uploadedUntilMs(): number {
-    const latestMs = this.#parts.clock.nowMs() + futureMsMax
+    const latestMs = this.#deps.clock.nowMs() + futureMsMax
     return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
   }
 
@@ -280,7 +280,7 @@ export class History {
   }
 
   get #isOutdated(): boolean {
-    const ageMs = this.#listedMs === null ? Infinity : this.#parts.clock.nowMs() - this.#listedMs
+    const ageMs = this.#listedMs === null ? Infinity : this.#deps.clock.nowMs() - this.#listedMs
     return ageMs > this.#options.listEveryMs + outdatedMs
   }
 
@@ -297,7 +297,7 @@ export class History {
   async #inTime<T>(timeoutMs: number, signal: Cancellation, read: (late: Cancellation) => Promise<T>): Promise<T> {
     const late = new Cancel()
     const end = (): void => late.cancel()
-    const timer = this.#parts.clock.after(timeoutMs, end)
+    const timer = this.#deps.clock.after(timeoutMs, end)
     signal.addEventListener('abort', end, { once: true })
     try {
       const answer = await read(late)
@@ -310,7 +310,7 @@ export class History {
   }
 
   async #list(): Promise<void> {
-    const { clock, logger } = this.#parts
+    const { clock, logger } = this.#deps
     const before = this.#bucket.trouble
     try {
       const catalog = await this.#catalogs.read()
@@ -331,7 +331,7 @@ export class History {
 
   /** Saves the descriptions of blocks once enough are new; after a restart, those that were not saved are read again. */
   #saveCatalog(): void {
-    const { disk, logger } = this.#parts
+    const { disk, logger } = this.#deps
     if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
     try {
       writeCatalog(disk, this.#catalogFile, this.#catalogs.known)
@@ -349,7 +349,7 @@ export class History {
   async #firstList(): Promise<string | null> {
     if (this.#listedMs !== null) return null
     const late = new PromhiveError('UNAVAILABLE', `${this.#bucket.name} is still being listed`)
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const trouble = this.#bucket.trouble
     if (trouble !== null) return trouble
     try {

@@ -7,7 +7,7 @@ import { printLabels, type Labels } from '../model/labels.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
 import { cleanUp, markExpired, markForDeletion, markForNoCompaction, markForNoDownsampling } from './blocks/marks.ts'
 import { blockOfOtherCompactor, dueJobs, overlappingRuns, ownEntries, type CompactionJob } from './compaction-plan.ts'
-import { compactHistory, hasRoomFor, type CompactorParts } from './compactor.ts'
+import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
 import { overlaps } from './overview.ts'
 import { removeBlock } from './blocks/remove.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
@@ -31,7 +31,7 @@ export type HaltedBlocks = Readonly<{ overlapping: number; marked: number }>
 
 export class Maintenance {
   readonly #options: MaintenanceOptions
-  readonly #parts: CompactorParts
+  readonly #deps: CompactorDependencies
   /** Everything rests until then, on the monotonic clock. */
   #restsUntilMs = -Infinity
   /** The same for single blocks, and why. */
@@ -46,15 +46,15 @@ export class Maintenance {
   done = 0
   failed = 0
 
-  constructor(options: MaintenanceOptions, parts: CompactorParts) {
+  constructor(options: MaintenanceOptions, deps: CompactorDependencies) {
     this.#options = options
-    this.#parts = parts
+    this.#deps = deps
   }
 
   /** @returns whether blocks were added or marked, so that the bucket has to be listed again. Throws as the bucket and the disk do. */
   async run(catalog: Catalog, labels: Labels): Promise<boolean> {
     if (this.#options.compacts === 'off') return false
-    const { clock, logger } = this.#parts
+    const { clock, logger } = this.#deps
     const problems = [...this.problems(catalog, labels), ...overlaps(ownEntries(catalog, labels).map(({ block }) => block))]
     for (const problem of problems) if (!this.#told.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
     this.#told = new Set(problems)
@@ -71,25 +71,25 @@ export class Maintenance {
   }
 
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
-    const { clock } = this.#parts
-    await cleanUp(catalog, labels, this.#parts)
+    const { clock } = this.#deps
+    await cleanUp(catalog, labels, this.#deps)
     await this.#removeAbandoned(catalog)
     const own = ownEntries(catalog, labels)
     const staying = own.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
     const resolutions = new Resolutions(staying, this.#options.retention ?? keepAll, clock.nowMs())
-    await markExpired(resolutions, this.#parts)
+    await markExpired(resolutions, this.#deps)
     for (const job of dueJobs(own, resolutions, this.#options.mergesOverlapping === true)) {
       if (job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))) continue
-      if (hasRoomFor(job, this.#parts)) return this.#carryOut(job, labels)
+      if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, labels)
       // smaller blocks may still fit
-      this.#rest(job, `too little space is free in ${this.#parts.directory}`)
+      this.#rest(job, `too little space is free in ${this.#deps.directory}`)
     }
     return false
   }
 
   /** Removes incomplete uploads of servers that have not continued them. */
   async #removeAbandoned({ partial }: Catalog): Promise<void> {
-    const { bucket, clock, logger } = this.#parts
+    const { bucket, clock, logger } = this.#deps
     const nowMs = clock.monotonicMs()
     this.#partialSinceMs = new Map(partial.map((ulid) => [ulid, this.#partialSinceMs.get(ulid) ?? nowMs]))
     for (const [ulid, sinceMs] of this.#partialSinceMs) {
@@ -100,12 +100,12 @@ export class Maintenance {
   }
 
   async #carryOut(job: CompactionJob, labels: Labels): Promise<boolean> {
-    const result = await compactHistory(job, labels, this.#parts)
+    const result = await compactHistory(job, labels, this.#deps)
     if (result.kind === 'written') {
       this.done++
       return true
     }
-    const { bucket, clock } = this.#parts
+    const { bucket, clock } = this.#deps
     const isMerge = job.resolutionMs === job.parents[0]!.block.resolutionMs
     if (result.kind === 'empty') {
       // without a mark, these blocks would be due again and again
@@ -123,7 +123,7 @@ export class Maintenance {
       if (tries < triesMax) continue
       const details = `given up after ${tries} tries: ${result.why}`
       await (isMerge ? markForNoCompaction : markForNoDownsampling)(bucket, ulid, details, clock.nowMs())
-      this.#parts.logger.error({ ulid, err: result.why }, `a block in the bucket is not ${isMerge ? 'merged' : 'downsampled'} any more`)
+      this.#deps.logger.error({ ulid, err: result.why }, `a block in the bucket is not ${isMerge ? 'merged' : 'downsampled'} any more`)
       this.#tries.delete(ulid)
       marked = true
     }
@@ -134,7 +134,7 @@ export class Maintenance {
 
   #rest({ parents }: CompactionJob, why: string): void {
     this.failed++
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     for (const [ulid, { untilMs }] of this.#resting) if (untilMs <= nowMs) this.#resting.delete(ulid)
     const untilMs = nowMs + restMs
     for (const { block } of parents) this.#resting.set(block.ulid, { untilMs, why })
@@ -161,7 +161,7 @@ export class Maintenance {
           ]
     const own = ownEntries(catalog, labels)
     const marked = own.filter(isMarked)
-    const nowMs = this.#parts.clock.monotonicMs()
+    const nowMs = this.#deps.clock.monotonicMs()
     const resting = own.flatMap(({ block }) => {
       const { untilMs = -Infinity, why = '' } = this.#resting.get(block.ulid) ?? {}
       return untilMs > nowMs ? [why] : []
@@ -174,7 +174,7 @@ export class Maintenance {
   }
 
   #otherCompactor(catalog: Catalog, labels: Labels): CatalogEntry | null {
-    return this.#options.compacts === 'auto' ? blockOfOtherCompactor(catalog, labels, this.#parts.clock.nowMs()) : null
+    return this.#options.compacts === 'auto' ? blockOfOtherCompactor(catalog, labels, this.#deps.clock.nowMs()) : null
   }
 }
 

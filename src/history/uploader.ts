@@ -14,7 +14,7 @@ import { uploadBlock } from './blocks/upload.ts'
 /** The complete blocks in the bucket, and the sources of those with samples of this server. */
 export type Uploaded = Readonly<{ names: ReadonlySet<string>; sources: ReadonlySet<number> }>
 
-export type UploaderParts = Readonly<{
+export type UploaderDependencies = Readonly<{
   bucket: Bucket
   disk: Disk
   clock: Pick<Clock, 'nowMs'>
@@ -25,23 +25,23 @@ export type UploaderParts = Readonly<{
 }>
 
 export class Uploader {
-  readonly #parts: UploaderParts
+  readonly #deps: UploaderDependencies
   #running: Promise<void> | null = null
   uploaded = 0
   failed = 0
 
-  constructor(parts: UploaderParts) {
-    this.#parts = parts
+  constructor(deps: UploaderDependencies) {
+    this.#deps = deps
   }
 
   get waiting(): number {
-    const { disk, directory } = this.#parts
+    const { disk, directory } = this.#deps
     return blockNames(disk, directory).length
   }
 
   /** The time of each block that waits, oldest first. */
   windows(): { startMs: number; endMs: number }[] {
-    const { disk, directory } = this.#parts
+    const { disk, directory } = this.#deps
     return blockNames(disk, directory).map((ulid) => {
       const { minTime: startMs, maxTime: endMs } = readMeta(disk, `${directory}/${ulid}`)
       return { startMs, endMs }
@@ -57,7 +57,7 @@ export class Uploader {
   /** Removes all waiting blocks without uploading them, because another node of the hive uploads now. */
   async drop(): Promise<void> {
     await this.#running?.catch(() => {})
-    const { disk, directory, list } = this.#parts
+    const { disk, directory, list } = this.#deps
     const names = blockNames(disk, directory)
     if (names.length === 0) return
     const there = await list()
@@ -66,13 +66,13 @@ export class Uploader {
 
   /** Removes a block here, and what was uploaded of it unless it is complete. */
   async #forget(ulid: string, there: Uploaded): Promise<void> {
-    const { bucket, disk, directory } = this.#parts
+    const { bucket, disk, directory } = this.#deps
     if (!there.names.has(ulid)) await removeBlock(bucket, ulid)
     deleteBlock(disk, directory, ulid)
   }
 
   async #run(labels: Labels): Promise<void> {
-    const { bucket, disk, clock, logger, directory, list } = this.#parts
+    const { bucket, disk, clock, logger, directory, list } = this.#deps
     const names = blockNames(disk, directory) // names begin with the end of their window
     if (names.length === 0) return
     let there = await list()

@@ -14,12 +14,12 @@ import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.
 import type { GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, timesOf, type Group, type PushStore, type TimedFamily } from './store.ts'
 
-export type PersistenceParts = Readonly<{ disk: Disk; path: string; logger: Logger }>
+export type PersistenceDependencies = Readonly<{ disk: Disk; path: string; logger: Logger }>
 
 const utf8 = new TextEncoder()
 
 export class Persistence {
-  readonly #parts: PersistenceParts
+  readonly #deps: PersistenceDependencies
   readonly #store: PushStore
   #journal: DiskFile | null = null
   #journalBytes = 0
@@ -32,14 +32,14 @@ export class Persistence {
   /** Writes are carried out one after the other. */
   readonly #changes = new Serial()
 
-  constructor(store: PushStore, parts: PersistenceParts) {
-    this.#parts = parts
+  constructor(store: PushStore, deps: PersistenceDependencies) {
+    this.#deps = deps
     this.#store = store
   }
 
   /** Loads the stored groups. Throws only if the files cannot be read: a damaged file is set aside, and a failed write is retried with the next change. */
   async open(): Promise<void> {
-    const { disk, path, logger } = this.#parts
+    const { disk, path, logger } = this.#deps
     const contentOf = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))
     const [stored, changes] = [contentOf(path), contentOf(`${path}.journal`)]
     try {
@@ -66,7 +66,7 @@ export class Persistence {
 
   #openJournal(): DiskFile {
     if (this.#journal !== null) return this.#journal
-    const { disk, path } = this.#parts
+    const { disk, path } = this.#deps
     this.#journal = disk.open(`${path}.journal`, 'append')
     disk.syncDirectory(directoryOf(path))
     return this.#journal
@@ -94,7 +94,7 @@ export class Persistence {
       at = end
     }
     if (at < bytes.length)
-      this.#parts.logger.warn({ path: this.#parts.path, bytes: bytes.length - at }, 'A torn change at the end of the journal was cut off')
+      this.#deps.logger.warn({ path: this.#deps.path, bytes: bytes.length - at }, 'A torn change at the end of the journal was cut off')
     return at
   }
 
@@ -123,13 +123,13 @@ export class Persistence {
   /** Writes the file again, and empties the journal. Does nothing if nothing has changed. */
   save(): Promise<void> {
     return this.#changes.run(async () => {
-      const { disk, path } = this.#parts
+      const { disk, path } = this.#deps
       if (this.#needsRewrite || this.#journalBytes > headBytes || !disk.exists(path)) await this.#rewrite()
     })
   }
 
   async #rewrite(): Promise<void> {
-    const { disk, path } = this.#parts
+    const { disk, path } = this.#deps
     makeDurableDirectory(disk, directoryOf(path))
     this.#setAsideDamaged()
     const draft = `${path}.in_progress`
@@ -156,7 +156,7 @@ export class Persistence {
   /** Copies instead of renaming: after a crash, a missing file would make the journal look obsolete. Earlier copies are kept. */
   #setAsideDamaged(): void {
     if (this.#damaged === null) return
-    const { disk, path, logger } = this.#parts
+    const { disk, path, logger } = this.#deps
     const first = `${directoryOf(path)}/damaged-${path.slice(path.lastIndexOf('/') + 1)}`
     let copy = first
     for (let number = 2; disk.exists(copy); number++) copy = `${first}.${number}`

@@ -13,7 +13,7 @@ import { defaultHttpClientOptions, defaultTlsOptions } from '../model/http-optio
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Http, HttpClient } from '../ports/http.ts'
 
-export type ExporterParts = Readonly<{
+export type ExporterDependencies = Readonly<{
   clock: Clock
   http: Http
   logger: Logger
@@ -45,7 +45,7 @@ type Failure = Readonly<{ why: string; mayRetry: boolean }>
 
 export class SpanExporter {
   readonly #options: TracingOptions
-  readonly #parts: ExporterParts
+  readonly #deps: ExporterDependencies
   readonly #client: HttpClient
   readonly #over = new Cancel()
   #queue: EndedSpan[] = []
@@ -57,10 +57,10 @@ export class SpanExporter {
   /** Ends the pause before the next attempt. */
   #wake = (): void => {}
 
-  constructor(options: TracingOptions, parts: ExporterParts) {
+  constructor(options: TracingOptions, deps: ExporterDependencies) {
     this.#options = options
-    this.#parts = parts
-    this.#client = parts.http.client({
+    this.#deps = deps
+    this.#client = deps.http.client({
       ...defaultHttpClientOptions,
       ...(options.insecure ? { http2Clear: options.clientType === 'grpc' } : { tls: options.tls ?? defaultTlsOptions }),
       // As in OpenTelemetry's own exporters. HTTP/2 without TLS cannot use a proxy
@@ -69,7 +69,7 @@ export class SpanExporter {
   }
 
   add(span: EndedSpan): void {
-    if (this.#isClosing || this.#queue.length >= queueMax) return this.#parts.counts.lost(1)
+    if (this.#isClosing || this.#queue.length >= queueMax) return this.#deps.counts.lost(1)
     this.#queue.push(span)
     this.#schedule()
   }
@@ -79,7 +79,7 @@ export class SpanExporter {
     this.#isClosing = true
     this.#timer?.cancel()
     this.#wake()
-    const deadline = this.#parts.clock.after(deadlineMs, () => this.#over.cancel())
+    const deadline = this.#deps.clock.after(deadlineMs, () => this.#over.cancel())
     while (this.#sending !== null || this.#queue.length > 0) {
       this.#send()
       await this.#sending
@@ -90,7 +90,7 @@ export class SpanExporter {
 
   #schedule(): void {
     if (this.#queue.length >= batchMax) this.#send()
-    else if (this.#queue.length > 0 && !this.#isClosing) this.#timer ??= this.#parts.clock.after(batchEveryMs, () => this.#send())
+    else if (this.#queue.length > 0 && !this.#isClosing) this.#timer ??= this.#deps.clock.after(batchEveryMs, () => this.#send())
   }
 
   #send(): void {
@@ -107,7 +107,7 @@ export class SpanExporter {
 
   /** Never rejects. */
   async #deliver(batch: readonly EndedSpan[]): Promise<void> {
-    const { clock, logger, counts, resource } = this.#parts
+    const { clock, logger, counts, resource } = this.#deps
     const body = encodeSpans(resource, scope, batch)
     const startedMs = clock.monotonicMs()
     for (let waitMs = firstWaitMs; ; waitMs = Math.min(waitMs * 2, waitMsMax)) {
@@ -136,7 +136,7 @@ export class SpanExporter {
   async #post(message: Uint8Array): Promise<Failure | null> {
     const { clientType, endpoint, insecure, headers, compression, timeoutMs } = this.#options
     const isPacked = compression === 'gzip'
-    const packed = isPacked ? await this.#parts.gzip(message) : message
+    const packed = isPacked ? await this.#deps.gzip(message) : message
     const isGrpc = clientType === 'grpc'
     const path = isGrpc ? '/opentelemetry.proto.collector.trace.v1.TraceService/Export' : '/v1/traces'
     const own = isGrpc

@@ -4,7 +4,7 @@ import type { EndedSpan } from '../../protocols/otlp/spans.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Random } from '../ports/random.ts'
 
-export type TracerParts = Readonly<{
+export type TracerDependencies = Readonly<{
   clock: Clock
   random: Random
   /** Share of recorded traces among those that begin here: 0 none, 1 all. */
@@ -18,13 +18,13 @@ const valueCharactersMax = 8_192
 
 export class RecordingTracer implements Tracer {
   readonly isOn = true
-  readonly #parts: TracerParts
-  constructor(parts: TracerParts) {
-    this.#parts = parts
+  readonly #deps: TracerDependencies
+  constructor(deps: TracerDependencies) {
+    this.#deps = deps
   }
 
   begin(name: string, kind: SpanKind, attributes: SpanAttributes = {}, traceparent = ''): Span | null {
-    const { random, fraction } = this.#parts
+    const { random, fraction } = this.#deps
     const [, traceId = '', parentId = '', flags = ''] = caller.exec(traceparent) ?? []
     if (/[^0]/.test(traceId) && /[^0]/.test(parentId)) {
       return (Number.parseInt(flags, 16) & 1) === 0 ? null : new Recorded(this.#trace(traceId), parentId, name, kind, attributes)
@@ -33,8 +33,8 @@ export class RecordingTracer implements Tracer {
   }
 
   #trace(id: string): Trace {
-    const { clock } = this.#parts
-    return { parts: this.#parts, id, epochMs: clock.nowMs() - clock.monotonicMs() }
+    const { clock } = this.#deps
+    return { deps: this.#deps, id, epochMs: clock.nowMs() - clock.monotonicMs() }
   }
 }
 
@@ -47,7 +47,7 @@ function hexId(random: Random, bytes: number): string {
 
 /** What the spans of a trace have in common. */
 type Trace = Readonly<{
-  parts: TracerParts
+  deps: TracerDependencies
   id: string
   /** Wall time at which the monotonic clock was 0. It is the same for all spans, so that they fit together even if the wall clock is changed. */
   epochMs: number
@@ -65,11 +65,11 @@ class Recorded implements Span {
 
   constructor(trace: Trace, parentId: string, name: string, kind: SpanKind, attributes: SpanAttributes, startMs?: number) {
     this.#trace = trace
-    this.id = hexId(trace.parts.random, 8)
+    this.id = hexId(trace.deps.random, 8)
     this.#parentId = parentId
     this.#name = name
     this.#kind = kind
-    this.#startMs = startMs ?? trace.parts.clock.monotonicMs()
+    this.#startMs = startMs ?? trace.deps.clock.monotonicMs()
     this.#attributes = { ...attributes }
   }
 
@@ -96,14 +96,14 @@ class Recorded implements Span {
   }
 
   end(error: string | null = null): void {
-    this.#finish(this.#trace.parts.clock.monotonicMs(), error)
+    this.#finish(this.#trace.deps.clock.monotonicMs(), error)
   }
 
   #finish(endMs: number, error: string | null): void {
     if (this.#isOver) return
     this.#isOver = true
-    const { epochMs, parts } = this.#trace
-    parts.ended({
+    const { epochMs, deps } = this.#trace
+    deps.ended({
       traceId: this.traceId,
       id: this.id,
       parentId: this.#parentId,

@@ -2,21 +2,21 @@
 import type { Span, SpanAttributes, SpanKind, Tracer } from '../base/span.ts'
 import type { TracingOptions } from '../config/storage-config.ts'
 import type { Random } from '../ports/random.ts'
-import type { ExporterParts, SpanExporter } from './exporter.ts'
+import type { ExporterDependencies, SpanExporter } from './exporter.ts'
 
-export type TracingParts = ExporterParts & Readonly<{ random: Random }>
+export type TracingDependencies = ExporterDependencies & Readonly<{ random: Random }>
 
 /** How long the remaining spans are sent at the end, as in Prometheus. */
 const closeMs = 5_000
 
 export class Tracing implements Tracer {
-  readonly #parts: TracingParts
+  readonly #deps: TracingDependencies
   #applied = 'null'
   #exporter: SpanExporter | null = null
   #tracer: Tracer | null = null
 
-  constructor(parts: TracingParts) {
-    this.#parts = parts
+  constructor(deps: TracingDependencies) {
+    this.#deps = deps
   }
 
   get isOn(): boolean {
@@ -35,8 +35,8 @@ export class Tracing implements Tracer {
     void this.close() // a reload must not wait for an unreachable collector
     if (options === null) return
     const [{ SpanExporter }, { RecordingTracer }] = await Promise.all([import('./exporter.ts'), import('./tracer.ts')])
-    const { clock, random, logger } = this.#parts
-    const exporter = new SpanExporter(options, this.#parts)
+    const { clock, random, logger } = this.#deps
+    const exporter = new SpanExporter(options, this.#deps)
     this.#exporter = exporter
     this.#tracer = new RecordingTracer({ clock, random, fraction: options.samplingFraction, ended: (span) => exporter.add(span) })
     logger.info({ endpoint: options.endpoint, fraction: options.samplingFraction }, 'Traces are sent')

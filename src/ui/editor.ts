@@ -9,7 +9,7 @@ import { tags } from '@lezer/highlight'
 import { PromQLExtension } from '@prometheus-io/codemirror-promql'
 import { promqlSupport } from './promql-language.ts'
 
-export type EditorParts = Readonly<{
+export type EditorDependencies = Readonly<{
   text: string
   label: string
   hint: string
@@ -52,7 +52,7 @@ function replaceSelected({ inputType, data }: InputEvent, view: EditorView): boo
   return true
 }
 
-export function openEditor(place: HTMLElement, { text, label, hint, changed, run, cancel }: EditorParts): Editor {
+export function openEditor(place: HTMLElement, { text, label, hint, changed, run, cancel }: EditorDependencies): Editor {
   // In a shadow root, CodeMirror sets its styles as objects, which the content security policy allows. Otherwise it would add a style element, which the policy forbids
   const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' })
   const promql = new PromQLExtension().setComplete({ remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} } })

@@ -20,7 +20,7 @@ import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
 const compactionJob = 'compaction'
 const cleaningJob = 'clean tombstones'
 
-export type BlockCompactionParts = Readonly<{
+export type BlockCompactionDependencies = Readonly<{
   disk: Disk
   clock: Clock
   jobs: WorkerJobs
@@ -34,93 +34,93 @@ export type BlockCompactionParts = Readonly<{
 }>
 
 export class BlockCompaction {
-  readonly #parts: BlockCompactionParts
+  readonly #deps: BlockCompactionDependencies
   options: BlockOptions
   /** Blocks that a compaction is reading. */
   #compacting: readonly BlockReader[] = []
 
-  constructor(parts: BlockCompactionParts) {
-    this.#parts = parts
-    this.options = parts.setup.blocks
-    parts.blocks.beforeForgetting = (block) => {
+  constructor(deps: BlockCompactionDependencies) {
+    this.#deps = deps
+    this.options = deps.setup.blocks
+    deps.blocks.beforeForgetting = (block) => {
       if (!this.#compacting.includes(block)) return
-      for (const job of [compactionJob, cleaningJob]) parts.jobs.cancel(job)
+      for (const job of [compactionJob, cleaningJob]) deps.jobs.cancel(job)
     }
   }
 
   start(): void {
-    this.#parts.jobs.start(compactionJob, this.#compactionSteps(), { urgent: false })
+    this.#deps.jobs.start(compactionJob, this.#compactionSteps(), { urgent: false })
   }
 
   *#compactionSteps(): Steps {
     for (;;) {
       // blocks that still lack a deletion must get it before they are merged with others
-      if (this.#parts.isReplaying() || !this.#parts.deletions.areWritten) return
+      if (this.#deps.isReplaying() || !this.#deps.deletions.areWritten) return
       const plan = this.#plan()
       if (plan.length === 0) return
-      this.#parts.metrics.compactionsTriggered++
+      this.#deps.metrics.compactionsTriggered++
       const made = yield* this.#compact(plan)
       if (made === 'failed') return
-      if (made === 'done' && plan.length > 1 && overlap(plan)) this.#parts.metrics.verticalCompactions++
+      if (made === 'done' && plan.length > 1 && overlap(plan)) this.#deps.metrics.verticalCompactions++
     }
   }
 
   #plan(): BlockReader[] {
-    const ranges = blockRanges(this.#parts.setup.chunkRangeMs, Math.max(this.#parts.setup.chunkRangeMs, this.options.maxBlockMs))
-    const isWaiting = waitingForUpload(this.#parts.disk, this.options.uploadsFile ?? '', this.#parts.log)
-    const metas = this.#parts.blocks.inOrder().flatMap(({ meta }) => (isWaiting(meta) ? [] : [meta]))
+    const ranges = blockRanges(this.#deps.setup.chunkRangeMs, Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs))
+    const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
+    const metas = this.#deps.blocks.inOrder().flatMap(({ meta }) => (isWaiting(meta) ? [] : [meta]))
     for (const group of blockGroups(metas)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
       // a block whose compaction failed is ignored: as part of an overlap, it would be compacted again and again
-      if (plan.length > 0 && !plan.some(({ compaction }) => compaction.failed)) return plan.map(({ ulid }) => this.#parts.blocks.get(ulid)!)
+      if (plan.length > 0 && !plan.some(({ compaction }) => compaction.failed)) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
     }
     return []
   }
 
   /** Merges blocks into one. If their tombstones change in the meantime, the merge is cancelled and planned again. */
   *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
-    const started = this.#parts.clock.monotonicMs()
+    const started = this.#deps.clock.monotonicMs()
     const tombstones = plan.map((block) => block.tombstones)
     const steps = compactBlocks(
-      this.#parts.disk,
-      this.#parts.setup.dataDirectory,
+      this.#deps.disk,
+      this.#deps.setup.dataDirectory,
       plan,
-      this.#parts.setup.blockSegmentBytesMax,
+      this.#deps.setup.blockSegmentBytesMax,
       this.options.floatEncoding,
     )
     this.#compacting = plan
-    this.#parts.metrics.writing++
+    this.#deps.metrics.writing++
     try {
       const made = yield* stepsWhile(steps, () => plan.every((block, i) => block.tombstones === tombstones[i]))
       if (made === null) return 'changed'
       this.#compacting = []
       const { value: meta } = made
       if (meta !== null) {
-        this.#parts.blocks.add(meta.ulid)
-        if (this.#parts.blocks.get(meta.ulid) === undefined) throw new PromhiveError('INTERNAL', `block ${meta.ulid} does not open`)
+        this.#deps.blocks.add(meta.ulid)
+        if (this.#deps.blocks.get(meta.ulid) === undefined) throw new PromhiveError('INTERNAL', `block ${meta.ulid} does not open`)
       }
-      for (const block of plan) this.#parts.blocks.remove(block)
-      this.#parts.metrics.compactions++
-      this.#parts.metrics.duration.observe((this.#parts.clock.monotonicMs() - started) / 1000)
-      this.#parts.log.info({ parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null }, 'compact blocks')
+      for (const block of plan) this.#deps.blocks.remove(block)
+      this.#deps.metrics.compactions++
+      this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+      this.#deps.log.info({ parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null }, 'compact blocks')
       return 'done'
     } catch (thrown) {
-      this.#parts.metrics.compactionFailures++
-      this.#parts.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
+      this.#deps.metrics.compactionFailures++
+      this.#deps.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
       return 'failed'
     } finally {
       this.#compacting = []
-      this.#parts.metrics.writing--
+      this.#deps.metrics.writing--
     }
   }
 
   /** Rewrites every block with tombstones, without its deleted samples. Resolves when all are rewritten. */
   cleanTombstones(): Promise<void> {
     const done = Promise.withResolvers<void>()
-    if (this.#parts.jobs.has(cleaningJob))
+    if (this.#deps.jobs.has(cleaningJob))
       return Promise.reject(new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: this is already in progress'))
     const outcome = { failure: new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: the storage is closing') as PromhiveError | null }
-    this.#parts.jobs.start(cleaningJob, this.#cleanSteps(outcome), {
+    this.#deps.jobs.start(cleaningJob, this.#cleanSteps(outcome), {
       urgent: false,
       done: () => (outcome.failure === null ? done.resolve() : done.reject(outcome.failure)),
     })
@@ -128,10 +128,10 @@ export class BlockCompaction {
   }
 
   *#cleanSteps(outcome: { failure: PromhiveError | null }): Steps {
-    const started = this.#parts.clock.monotonicMs()
+    const started = this.#deps.clock.monotonicMs()
     const seen = new Set<string>()
     for (;;) {
-      const block = this.#parts.blocks.inOrder().find(({ meta, tombstones }) => tombstones.count > 0 && !seen.has(meta.ulid))
+      const block = this.#deps.blocks.inOrder().find(({ meta, tombstones }) => tombstones.count > 0 && !seen.has(meta.ulid))
       if (block === undefined) break
       const made = yield* this.#compact([block])
       if (made === 'changed') continue
@@ -142,24 +142,21 @@ export class BlockCompaction {
       }
     }
     outcome.failure = null
-    this.#parts.metrics.cleanup.observe((this.#parts.clock.monotonicMs() - started) / 1000)
+    this.#deps.metrics.cleanup.observe((this.#deps.clock.monotonicMs() - started) / 1000)
   }
 
   /** Begins to write additional copies, one block per window, to a separate directory, unless this is already in progress. */
   startWholeBlocks(directory: string, plan: WholeBlockPlan): void {
-    this.#parts.jobs.start('whole blocks', this.#wholeSteps(directory, plan), { urgent: false })
+    this.#deps.jobs.start('whole blocks', this.#wholeSteps(directory, plan), { urgent: false })
   }
 
   *#wholeSteps(directory: string, plan: WholeBlockPlan): Steps {
-    const { dataDirectory, blockSegmentBytesMax } = this.#parts.setup
+    const { dataDirectory, blockSegmentBytesMax } = this.#deps.setup
     try {
-      yield* writeWholeBlocks(this.#parts.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
-      this.#parts.log.info(
-        { directory, written: plan.missing.length, removed: plan.obsolete.length },
-        'Windows are written as whole blocks',
-      )
+      yield* writeWholeBlocks(this.#deps.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
+      this.#deps.log.info({ directory, written: plan.missing.length, removed: plan.obsolete.length }, 'Windows are written as whole blocks')
     } catch (thrown) {
-      this.#parts.log.error({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
+      this.#deps.log.error({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
     }
   }
 }

@@ -33,7 +33,7 @@ type Bounds = Readonly<{ minTime: number; maxTime: number }>
 /** `bounds` is called when all series are written. */
 type Target = Readonly<{ directory: string; ulid: string; bounds: () => Bounds; hints: readonly string[] }>
 
-export type BlockCutParts = Readonly<{ disk: Disk; clock: Clock; metrics: BlockMetrics; segmentBytesMax: number }>
+export type BlockCutDependencies = Readonly<{ disk: Disk; clock: Clock; metrics: BlockMetrics; segmentBytesMax: number }>
 
 export class BlockCut {
   readonly #disk: Disk
@@ -45,7 +45,7 @@ export class BlockCut {
   /** Whether native histograms are written in the encodings that have room for start times. */
   histogramStarts = false
   readonly #columns = new SampleColumns()
-  constructor({ disk, clock, metrics, segmentBytesMax }: BlockCutParts) {
+  constructor({ disk, clock, metrics, segmentBytesMax }: BlockCutDependencies) {
     this.#disk = disk
     this.#clock = clock
     this.#metrics = metrics

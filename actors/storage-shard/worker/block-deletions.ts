@@ -17,7 +17,7 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { shardDirectory } from '../shared/shard-files.ts'
 import type { WorkerBlocks } from './blocks.ts'
 
-export type BlockDeletionsParts = Readonly<{
+export type BlockDeletionsDependencies = Readonly<{
   disk: Disk
   dataDirectory: string
   log: Logger
@@ -32,7 +32,7 @@ type Waiting = { readonly offset: number; readonly deletions: readonly BatchDele
 const progressShape = object({ offset: count, check: integer })
 
 export class BlockDeletions {
-  readonly #parts: BlockDeletionsParts
+  readonly #deps: BlockDeletionsDependencies
   /** Offset of the last record in blocks that were cut since the start. */
   readonly #cutAt = new WeakMap<BlockReader, number>()
   /** By shard: the first offset whose deletions the blocks may lack. */
@@ -42,8 +42,8 @@ export class BlockDeletions {
 
   filesDamaged = 0
 
-  constructor(parts: BlockDeletionsParts) {
-    this.#parts = parts
+  constructor(deps: BlockDeletionsDependencies) {
+    this.#deps = deps
   }
 
   /** A block was cut that has the samples of all records up to `offset`. */
@@ -73,11 +73,11 @@ export class BlockDeletions {
       let failure: unknown = null
       for (const one of waiting) if (!one.isWritten) failure = this.#write(shard, one) ?? failure
       if (failure !== null) throw failure
-      if (this.#parts.hasCutsAhead(shard)) return false
+      if (this.#deps.hasCutsAhead(shard)) return false
       const newest = waiting.at(-1)!
       if (newest.isNew) this.#save(shard, newest.offset + 1)
     } catch (thrown) {
-      this.#parts.log.error(
+      this.#deps.log.error(
         { shard, deletions: waiting.length, err: messageOf(thrown) },
         'cannot write tombstones of blocks: it is tried again in a minute',
       )
@@ -89,7 +89,7 @@ export class BlockDeletions {
 
   /** The log has lost its end: new records get the offsets after `last`, and are newer than all records in blocks. */
   regress(shard: number, last: number): void {
-    for (const block of this.#parts.blocks.of(shard)) if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
+    for (const block of this.#deps.blocks.of(shard)) if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
     this.#waiting.delete(shard)
     if (this.#offset(shard) > last + 1) this.#save(shard, last + 1)
   }
@@ -102,7 +102,7 @@ export class BlockDeletions {
   /** Returns the last error, or null if all tombstones are durable. */
   #write(shard: number, one: Waiting): unknown {
     let failure: unknown = null
-    for (const block of this.#parts.blocks.of(shard)) {
+    for (const block of this.#deps.blocks.of(shard)) {
       const cutAt = this.#cutAt.get(block)
       if (cutAt === undefined ? !one.isNew : cutAt >= one.offset) continue
       for (const deletion of one.deletions) failure = this.#delete(block, deletion) ?? failure
@@ -119,7 +119,7 @@ export class BlockDeletions {
       return null
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || (thrown.code !== 'STORAGE_CORRUPT' && thrown.code !== 'NOT_FOUND')) return thrown
-      this.#parts.log.error({ block: block.meta.ulid, err: thrown.message }, 'cannot delete in a damaged block')
+      this.#deps.log.error({ block: block.meta.ulid, err: thrown.message }, 'cannot delete in a damaged block')
       return null
     }
   }
@@ -132,7 +132,7 @@ export class BlockDeletions {
   }
 
   #load(shard: number): number {
-    const { disk, dataDirectory, log } = this.#parts
+    const { disk, dataDirectory, log } = this.#deps
     return readProgress(disk, dataDirectory, shard, (path, problem) => {
       this.filesDamaged++
       log.error({ path, problem }, 'the file is damaged: deletions that are still in the log are repeated in blocks')
@@ -140,7 +140,7 @@ export class BlockDeletions {
   }
 
   #save(shard: number, offset: number): void {
-    const { disk, dataDirectory } = this.#parts
+    const { disk, dataDirectory } = this.#deps
     const path = progressPath(dataDirectory, shard)
     replaceFile(disk, path, utf8Bytes(JSON.stringify({ offset, check: checkOf(offset) }) + '\n'))
     this.#done.set(shard, offset)

@@ -26,7 +26,7 @@ import { linkBlocks } from '../shared/shard-files.ts'
 const pageCacheBytes = 64 << 20
 const damagedPrefix = 'damaged-'
 
-export type WorkerBlocksParts = Readonly<{
+export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
   views: ReadViews
   setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker'>
@@ -40,7 +40,7 @@ export type WorkerBlocksParts = Readonly<{
 export class WorkerBlocks {
   readonly #disk: Disk
   readonly #views: ReadViews
-  readonly #setup: WorkerBlocksParts['setup']
+  readonly #setup: WorkerBlocksDependencies['setup']
   readonly #log: Logger
   readonly #metrics: BlockMetrics
   readonly #shards: ReadonlyMap<number, Shard>
@@ -54,7 +54,7 @@ export class WorkerBlocks {
   /** Called before a block is closed. */
   beforeForgetting: (block: BlockReader) => void = () => {}
 
-  constructor({ disk, views, setup, log, metrics, shards, onChange }: WorkerBlocksParts) {
+  constructor({ disk, views, setup, log, metrics, shards, onChange }: WorkerBlocksDependencies) {
     this.#disk = disk
     this.#views = views
     this.#setup = setup

@@ -10,7 +10,7 @@ import { BlockReader, type BlockSeriesSet } from '../../../src/tsdb/block/reader
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 
-export type ForeignBlocksParts = Readonly<{
+export type ForeignBlocksDependencies = Readonly<{
   disk: Disk
   cache: PageCache
   directory: string
@@ -21,11 +21,11 @@ export type ForeignBlocksParts = Readonly<{
 
 /** Foreign blocks that another worker looks after. */
 export class ForeignBlocks {
-  readonly #parts: ForeignBlocksParts
+  readonly #deps: ForeignBlocksDependencies
   readonly #open = new Map<string, Readonly<{ block: BlockReader; deleted: number }>>()
 
-  constructor(parts: ForeignBlocksParts) {
-    this.#parts = parts
+  constructor(deps: ForeignBlocksDependencies) {
+    this.#deps = deps
   }
 
   *blocks(): Generator<BlockReader> {
@@ -34,7 +34,7 @@ export class ForeignBlocks {
 
   /** Opens a block, or opens it again if samples were deleted in it since. Returns whether this changed anything. */
   open(ulid: string): boolean {
-    const { disk, cache, directory, log } = this.#parts
+    const { disk, cache, directory, log } = this.#deps
     const path = `${directory}/${ulid}`
     const known = this.#open.get(ulid)
     try {
@@ -71,7 +71,7 @@ export class ForeignBlocks {
   #close(ulid: string): void {
     const known = this.#open.get(ulid)
     if (known === undefined) return
-    this.#parts.beforeClosing()
+    this.#deps.beforeClosing()
     known.block.close()
     this.#open.delete(ulid)
   }

@@ -20,7 +20,7 @@ const cutRetryMs = 60_000
 /** If more windows than this are waiting, the cut is completed immediately, which limits the memory. */
 const windowsBehindMax = 4
 
-export type HeadCutsParts = Readonly<{
+export type HeadCutsDependencies = Readonly<{
   disk: Disk
   clock: Clock
   jobs: WorkerJobs
@@ -34,14 +34,14 @@ export type HeadCutsParts = Readonly<{
 }>
 
 export class HeadCuts {
-  readonly #parts: HeadCutsParts
+  readonly #deps: HeadCutsDependencies
   readonly #cut: BlockCut
   /** For each shard with a failed cut, when it may be tried again. */
   readonly #afterMs = new Map<number, number>()
 
-  constructor(parts: HeadCutsParts) {
-    const { disk, clock, metrics, setup } = parts
-    this.#parts = parts
+  constructor(deps: HeadCutsDependencies) {
+    const { disk, clock, metrics, setup } = deps
+    this.#deps = deps
     this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax })
     this.setOptions(setup.blocks)
   }
@@ -53,13 +53,13 @@ export class HeadCuts {
 
   /** Cancels the work in progress for a shard. */
   abandon(shard: number): void {
-    for (const job of ['cut', 'stale cut']) this.#parts.jobs.cancel(`${job} ${shard}`)
+    for (const job of ['cut', 'stale cut']) this.#deps.jobs.cancel(`${job} ${shard}`)
     this.#afterMs.delete(shard)
   }
 
   /** Whether the oldest window of the shard can be cut now. */
   canCut(shard: Shard): boolean {
-    return shard.windowPassed && this.#parts.clock.monotonicMs() >= (this.#afterMs.get(shard.id) ?? -Infinity)
+    return shard.windowPassed && this.#deps.clock.monotonicMs() >= (this.#afterMs.get(shard.id) ?? -Infinity)
   }
 
   /**
@@ -68,19 +68,19 @@ export class HeadCuts {
    */
   startCut(shard: Shard, done: () => void): void {
     const name = `cut ${shard.id}`
-    this.#parts.metrics.compactionsTriggered++
-    this.#parts.jobs.start(name, this.#cutSteps(shard), { urgent: true, done })
+    this.#deps.metrics.compactionsTriggered++
+    this.#deps.jobs.start(name, this.#cutSteps(shard), { urgent: true, done })
     this.catchUp(shard)
   }
 
   /** Finishes the cut of a shard synchronously if too many samples have arrived in the meantime. */
   catchUp(shard: Shard): void {
-    if (this.isFarBehind(shard)) this.#parts.jobs.finish(`cut ${shard.id}`)
+    if (this.isFarBehind(shard)) this.#deps.jobs.finish(`cut ${shard.id}`)
   }
 
   /** Whether the head must not grow before its windows are cut. */
   isFarBehind(shard: Shard): boolean {
-    return shard.maxTime - shard.windowStart > this.#parts.setup.chunkRangeMs * windowsBehindMax
+    return shard.maxTime - shard.windowStart > this.#deps.setup.chunkRangeMs * windowsBehindMax
   }
 
   /**
@@ -89,32 +89,32 @@ export class HeadCuts {
    */
   startStaleCut(shard: Shard, offset: number, replaying: boolean): void {
     const name = `stale cut ${shard.id}`
-    if (this.#parts.jobs.has(name)) return
+    if (this.#deps.jobs.has(name)) return
     // the current cut has a list of series numbers, which may belong to other series after this one
-    if (replaying) this.#parts.jobs.finish(`cut ${shard.id}`)
+    if (replaying) this.#deps.jobs.finish(`cut ${shard.id}`)
     const stale = shard.endedSeries()
     if (stale.length === 0) return
     shard.retiring = new Set(stale)
-    this.#parts.jobs.start(name, this.#staleCutSteps(shard, offset), { urgent: true, done: () => (shard.retiring = null) })
-    if (replaying) this.#parts.jobs.finish(name)
+    this.#deps.jobs.start(name, this.#staleCutSteps(shard, offset), { urgent: true, done: () => (shard.retiring = null) })
+    if (replaying) this.#deps.jobs.finish(name)
   }
 
   *#staleCutSteps(shard: Shard, offset: number): Steps {
-    const started = this.#parts.clock.monotonicMs()
+    const started = this.#deps.clock.monotonicMs()
     const count = shard.retiring!.size
     try {
       yield* this.#cut.staleSeries(shard, offset, this.#target(shard))
-      const seconds = (this.#parts.clock.monotonicMs() - started) / 1000
-      this.#parts.metrics.staleDuration.observe(seconds)
-      this.#parts.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
+      const seconds = (this.#deps.clock.monotonicMs() - started) / 1000
+      this.#deps.metrics.staleDuration.observe(seconds)
+      this.#deps.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
     } catch (thrown) {
-      this.#parts.metrics.staleFailures++
-      this.#parts.log.error({ shard: shard.id, series: count, err: messageOf(thrown) }, 'cannot cut stale series: they stay in the head')
+      this.#deps.metrics.staleFailures++
+      this.#deps.log.error({ shard: shard.id, series: count, err: messageOf(thrown) }, 'cannot cut stale series: they stay in the head')
     }
   }
 
   #target(shard: Shard): Parameters<BlockCut['oldestWindow']>[1] {
-    const { setup, blocks, deletions } = this.#parts
+    const { setup, blocks, deletions } = this.#deps
     return {
       directory: setup.dataDirectory,
       chunkRangeMs: setup.chunkRangeMs,
@@ -130,51 +130,51 @@ export class HeadCuts {
 
   *#cutSteps(shard: Shard): Steps {
     while (this.canCut(shard)) {
-      const started = this.#parts.clock.monotonicMs()
+      const started = this.#deps.clock.monotonicMs()
       try {
         yield* this.#cut.oldestWindow(shard, this.#target(shard))
         this.#afterMs.delete(shard.id)
-        this.#parts.metrics.duration.observe((this.#parts.clock.monotonicMs() - started) / 1000)
+        this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
       } catch (thrown) {
-        this.#parts.metrics.compactionFailures++
-        this.#parts.metrics.truncationFailures++
-        this.#afterMs.set(shard.id, this.#parts.clock.monotonicMs() + cutRetryMs)
-        this.#parts.log.error(
+        this.#deps.metrics.compactionFailures++
+        this.#deps.metrics.truncationFailures++
+        this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
+        this.#deps.log.error(
           { shard: shard.id, err: messageOf(thrown) },
           'cannot cut a block: the samples stay in the head, it is tried again in a minute',
         )
       }
     }
-    this.#parts.onCut()
+    this.#deps.onCut()
   }
 
   /** Hard-links every block into another directory, and writes the heads of the shards as one more block there. Also links blocks that are cut in the meantime. */
   snapshotTo(directory: string, heads: readonly Shard[]): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
-    return this.#parts.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads))
+    return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads))
   }
 
   *#snapshotSteps(directory: string, heads: readonly Shard[]): Steps {
     yield* this.#cut.whole(heads, directory)
     const linked = new Set<string>()
     for (;;) {
-      const block = this.#parts.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
+      const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break
       linked.add(block.meta.ulid)
-      linkBlock(this.#parts.disk, block.path, `${directory}/${block.meta.ulid}`)
+      linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
       yield
     }
-    this.#parts.disk.syncDirectory(directory)
+    this.#deps.disk.syncDirectory(directory)
   }
 
   /** Writes the whole head of each shard as a block, unless it exists. Returns the names of these blocks. */
   writeHeads(directory: string, shards: readonly Shard[]): Promise<string[]> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write heads: the storage is closing')
-    return this.#parts.jobs.promised(`heads ${directory}`, closing, this.#headSteps(directory, shards), false)
+    return this.#deps.jobs.promised(`heads ${directory}`, closing, this.#headSteps(directory, shards), false)
   }
 
   *#headSteps(directory: string, shards: readonly Shard[]): Steps<string[]> {
-    makeDurableDirectory(this.#parts.disk, directory)
+    makeDurableDirectory(this.#deps.disk, directory)
     const names: string[] = []
     for (const shard of shards) {
       const ulid = yield* this.#cut.whole([shard], directory)
@@ -185,16 +185,16 @@ export class HeadCuts {
 
   /** Writes all samples of some shards in a window as one block. See windowSteps. */
   writeWindow(window: Window, shards: readonly Shard[]): Promise<string | null> {
-    const { worker, blockSegmentBytesMax: segmentBytesMax } = this.#parts.setup
+    const { worker, blockSegmentBytesMax: segmentBytesMax } = this.#deps.setup
     const steps = windowSteps(window, {
-      disk: this.#parts.disk,
+      disk: this.#deps.disk,
       worker,
       shards,
       segmentBytesMax,
       writeHeads: (heads, directory) => this.#cut.whole(heads, directory),
-      blocks: () => this.#parts.blocks.all(),
+      blocks: () => this.#deps.blocks.all(),
     })
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write a window: the storage is closing')
-    return this.#parts.jobs.promised(`window ${window.directory}`, closing, steps, false)
+    return this.#deps.jobs.promised(`window ${window.directory}`, closing, steps, false)
   }
 }

@@ -10,7 +10,7 @@ import { WorkerTasks } from './tasks.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 
-export type AnsweringParts = Readonly<{
+export type AnsweringDependencies = Readonly<{
   handlers: ReturnType<typeof workerRequests>
   setup: WorkerSetup
   ports: WorkerPorts
@@ -25,17 +25,17 @@ export type AnsweringParts = Readonly<{
 }>
 
 export class Answering {
-  readonly #parts: AnsweringParts
+  readonly #deps: AnsweringDependencies
   readonly #nextTurn: (task: () => void) => void
   readonly #waiting: WorkerRequest[] = []
   readonly tasks: WorkerTasks
   readonly #cancelFlags: Int32Array
   readonly #handlers: Readonly<Record<string, RequestHandler<unknown, unknown> | undefined>>
 
-  constructor(parts: AnsweringParts) {
-    const { setup, ports } = parts
-    this.#parts = parts
-    this.#handlers = parts.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
+  constructor(deps: AnsweringDependencies) {
+    const { setup, ports } = deps
+    this.#deps = deps
+    this.#handlers = deps.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
     this.#nextTurn = ports.nextTurn ?? ((task) => void ports.clock.after(0, task))
     this.#cancelFlags = new Int32Array(setup.cancelFlags)
     this.tasks = new WorkerTasks(ports.clock, setup.sliceMs, this.#nextTurn, () => {
@@ -60,7 +60,7 @@ export class Answering {
 
   /** Answers synchronously if the request allows this. */
   #begin(request: WorkerRequest): void {
-    const { send, close } = this.#parts
+    const { send, close } = this.#deps
     if (request.op === closeWorker.name) {
       close()
       send({ kind: 'answer', id: request.id, body: null })
@@ -82,7 +82,7 @@ export class Answering {
   }
 
   #context({ shards, slot }: WorkerRequest): RequestContext {
-    const { setup, ports, takeMessages } = this.#parts
+    const { setup, ports, takeMessages } = this.#deps
     const { tasks } = this
     const flags = this.#cancelFlags
     return {
@@ -100,7 +100,7 @@ export class Answering {
   }
 
   #fail({ id, op }: WorkerRequest, thrown: unknown): void {
-    const { log, send } = this.#parts
+    const { log, send } = this.#deps
     if (thrown instanceof PromhiveError) {
       if (thrown.code === 'STORAGE_CORRUPT') this.#tellDamage(thrown)
       send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: {} })
@@ -112,7 +112,7 @@ export class Answering {
   }
 
   #tellDamage({ message, detail }: PromhiveError): void {
-    const { damagedFiles, log } = this.#parts
+    const { damagedFiles, log } = this.#deps
     const file = String(detail['file'])
     if (damagedFiles.has(file)) return
     damagedFiles.add(file)

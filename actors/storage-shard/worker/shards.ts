@@ -17,7 +17,7 @@ import type { WorkerBlocks } from './blocks.ts'
 import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { WorkerSnapshots } from './snapshots.ts'
 
-export type WorkerShardsParts = Readonly<{
+export type WorkerShardsDependencies = Readonly<{
   shards: Map<number, Shard>
   /** Loads a shard that is assigned to this worker later than the others, and adds it to `shards`. */
   load: (id: number) => Shard
@@ -41,19 +41,19 @@ export type WorkerShardsParts = Readonly<{
 type ShardMessage = Exclude<ToWorker, { kind: 'request' }>
 
 export class WorkerShards {
-  readonly #parts: WorkerShardsParts
+  readonly #deps: WorkerShardsDependencies
   readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
   /** Shards that have replayed their log. */
   readonly #caughtUp = new Set<number>()
 
-  constructor(parts: WorkerShardsParts) {
-    this.#parts = parts
-    for (const shard of parts.shards.values()) this.#start(shard)
+  constructor(deps: WorkerShardsDependencies) {
+    this.#deps = deps
+    for (const shard of deps.shards.values()) this.#start(shard)
   }
 
   /** Whether any shard still replays its log. */
   get isReplaying(): boolean {
-    return this.#caughtUp.size < this.#parts.shards.size
+    return this.#caughtUp.size < this.#deps.shards.size
   }
 
   /** Notifies a shard's machine that many records were applied since the last snapshot. */
@@ -63,7 +63,7 @@ export class WorkerShards {
 
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
   save(shard: Shard): boolean {
-    const isSaved = this.#parts.snapshots.save(shard)
+    const isSaved = this.#deps.snapshots.save(shard)
     // the snapshot in progress was cancelled
     this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
     return isSaved
@@ -75,7 +75,7 @@ export class WorkerShards {
   }
 
   hear(given: ShardMessage): void {
-    const { snapshots, deletions, cuts, send } = this.#parts
+    const { snapshots, deletions, cuts, send } = this.#deps
     switch (given.kind) {
       case 'records':
         return this.#apply(given.records)
@@ -104,8 +104,8 @@ export class WorkerShards {
         if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
         return
       case 'adopt':
-        this.#start(this.#parts.load(given.shard))
-        this.#parts.blocks.reload()
+        this.#start(this.#deps.load(given.shard))
+        this.#deps.blocks.reload()
         return
       case 'abandon':
         return this.#abandon(given.shard, given.keepsBlocks)
@@ -113,16 +113,16 @@ export class WorkerShards {
   }
 
   #of(id: number): Shard {
-    return this.#parts.shards.get(id)!
+    return this.#deps.shards.get(id)!
   }
 
   /** Makes a shard that has lost its state reject samples that its blocks already contain. */
   #startBehindBlocks(shard: Shard): void {
-    if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, this.#parts.blocks.cutUntil(shard.id))
+    if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, this.#deps.blocks.cutUntil(shard.id))
   }
 
   #start(shard: Shard): void {
-    const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#parts
+    const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#deps
     const { id } = shard
     snapshots.opened(id, shard.applied)
     shard.onLate = (behindMs) => late.observe(behindMs / 1000)
@@ -155,7 +155,7 @@ export class WorkerShards {
   }
 
   #abandon(id: number, keepsBlocks: boolean): void {
-    const { shards, setup, disk, blocks, cuts, deletions, schedule, early, send } = this.#parts
+    const { shards, setup, disk, blocks, cuts, deletions, schedule, early, send } = this.#deps
     this.#machines.get(id)!.send({ type: 'abandon' })
     // a cancelled cut sends an event to the machine, which must still exist
     cuts.abandon(id)
@@ -175,7 +175,7 @@ export class WorkerShards {
 
   /** Applies records in order. */
   #apply(records: readonly WorkerRecord[]): void {
-    const { schedule, early, cuts, send } = this.#parts
+    const { schedule, early, cuts, send } = this.#deps
     const offsets = new Float64Array(records.length * 3)
     let refused: Map<number, Uint32Array> | null = null
     const counts = new Float64Array(countsLength)

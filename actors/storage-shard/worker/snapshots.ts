@@ -12,7 +12,7 @@ import type { Shard } from './shard.ts'
 import { removeSnapshotsAfter, writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
 import type { SnapshotSchedule } from './snapshot-schedule.ts'
 
-export type WorkerSnapshotParts = Readonly<{
+export type WorkerSnapshotDependencies = Readonly<{
   disk: Disk
   dataDirectory: string
   clock: Clock
@@ -28,7 +28,7 @@ export type WorkerSnapshotParts = Readonly<{
 const shortLivedMs = 5_000
 
 export class WorkerSnapshots {
-  readonly #parts: WorkerSnapshotParts
+  readonly #deps: WorkerSnapshotDependencies
   /** By shard: offset of the newest snapshot. The log after this is still kept when the next snapshot is written, so that one damaged snapshot costs nothing. */
   readonly #applied = new Map<number, number>()
   /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
@@ -39,8 +39,8 @@ export class WorkerSnapshots {
   written = 0
   failed = 0
 
-  constructor(parts: WorkerSnapshotParts) {
-    this.#parts = parts
+  constructor(deps: WorkerSnapshotDependencies) {
+    this.#deps = deps
   }
 
   /** @param applied offset of the snapshot from which the shard was restored; 0: there was none. */
@@ -56,11 +56,11 @@ export class WorkerSnapshots {
     const done = (): void => {
       if (this.#running.delete(shard.id)) ended()
     }
-    this.#parts.jobs.start(jobOf(shard), this.#steps(shard), { urgent: true, done })
+    this.#deps.jobs.start(jobOf(shard), this.#steps(shard), { urgent: true, done })
   }
 
   giveUp(shard: Shard): void {
-    if (this.#running.delete(shard.id)) this.#parts.jobs.cancel(jobOf(shard))
+    if (this.#running.delete(shard.id)) this.#deps.jobs.cancel(jobOf(shard))
   }
 
   /** Writes a snapshot synchronously, and cancels one in progress. */
@@ -79,15 +79,15 @@ export class WorkerSnapshots {
   /** The log has lost its end, and the shard starts again from record `last`. */
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
-    this.#parts.jobs.cancel(jobOf(shard))
+    this.#deps.jobs.cancel(jobOf(shard))
     this.#applied.set(shard.id, last)
     this.#newest.delete(shard.id)
-    removeSnapshotsAfter(this.#parts.disk, this.#parts.dataDirectory, shard.id, last)
+    removeSnapshotsAfter(this.#deps.disk, this.#deps.dataDirectory, shard.id, last)
     finishSteps(this.#steps(shard))
   }
 
   *#steps(shard: Shard): Steps {
-    const { clock, chunks, schedule, log, send } = this.#parts
+    const { clock, chunks, schedule, log, send } = this.#deps
     if (!this.#mayBegin(shard)) return
     const started = clock.monotonicMs()
     let series: number | null = null
@@ -115,7 +115,7 @@ export class WorkerSnapshots {
 
   /** False while cuts or deletions of earlier records are unfinished: a start only reads the log after the snapshot, and would not finish them. */
   #mayBegin(shard: Shard): boolean {
-    return shard.retiring === null && this.#parts.deletions.retry(shard.id)
+    return shard.retiring === null && this.#deps.deletions.retry(shard.id)
   }
 
   /** Resolves with null if the snapshot may not be written now. */
@@ -128,7 +128,7 @@ export class WorkerSnapshots {
   }
 
   #begin(shard: Shard): Steps<WrittenSnapshot> {
-    const { schedule, disk, dataDirectory, clock } = this.#parts
+    const { schedule, disk, dataDirectory, clock } = this.#deps
     schedule.began(shard.id)
     const now = clock.monotonicMs()
     const packs = now - (this.#begunMs.get(shard.id) ?? -Infinity) >= shortLivedMs

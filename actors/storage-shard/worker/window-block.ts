@@ -12,7 +12,7 @@ import { byRank, isForeign, shardOf } from './block-owners.ts'
 import type { Shard } from './shard.ts'
 
 export type Window = Readonly<{ directory: string; startMs: number; endMs: number }>
-export type WindowParts = Readonly<{
+export type WindowDependencies = Readonly<{
   disk: Disk
   worker: number
   shards: readonly Shard[]
@@ -31,7 +31,7 @@ function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
 /** @returns the name of the block; null: there are no samples. */
 export function* windowSteps(
   { directory, startMs, endMs }: Window,
-  { disk, worker, shards, segmentBytesMax, writeHeads, blocks }: WindowParts,
+  { disk, worker, shards, segmentBytesMax, writeHeads, blocks }: WindowDependencies,
 ): Steps<string | null> {
   const parts = `${directory}/parts-${worker}`
   disk.remove(parts)

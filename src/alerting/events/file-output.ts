@@ -20,11 +20,11 @@ export class FileOutput implements EventOutput {
   #reopening = Promise.resolve()
 
   /** @throws PromhiveError where the file cannot be opened. */
-  constructor(name: string, path: string, parts: Readonly<{ clock: Clock; openFile: OpenLineFile }>, onLost: LinesLost) {
+  constructor(name: string, path: string, deps: Readonly<{ clock: Clock; openFile: OpenLineFile }>, onLost: LinesLost) {
     this.name = name
     this.#path = path
-    this.#clock = parts.clock
-    this.#open = parts.openFile
+    this.#clock = deps.clock
+    this.#open = deps.openFile
     this.#onLost = onLost
     this.#file = this.#open(path, onLost)
     this.#openedMs = this.#clock.monotonicMs()

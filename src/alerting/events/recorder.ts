@@ -16,7 +16,7 @@ import { KafkaOutput } from './kafka-output.ts'
 import { noEventOutputs, type EventOutput, type EventOutputOptions, type KafkaOutputOptions } from './output.ts'
 import { WebhookOutput } from './webhook-output.ts'
 
-export type RecorderParts = Readonly<{
+export type RecorderDependencies = Readonly<{
   clock: Clock
   random: Random
   logger: Logger
@@ -33,7 +33,7 @@ export type RecorderParts = Readonly<{
 }>
 
 export class EventRecorder {
-  readonly #parts: RecorderParts
+  readonly #deps: RecorderDependencies
   readonly #recorded
   readonly #bytes
   readonly #lost
@@ -43,9 +43,9 @@ export class EventRecorder {
   #options = noEventOutputs
   #outputs: readonly EventOutput[] = []
 
-  constructor(parts: RecorderParts) {
-    const { metrics } = parts
-    this.#parts = parts
+  constructor(deps: RecorderDependencies) {
+    const { metrics } = deps
+    this.#deps = deps
     this.#recorded = metrics.counter('alertmanager_events_recorded_total', 'Events that were handed to an output.', ['event_type', 'output', 'result']) // prettier-ignore
     this.#bytes = metrics.counter('alertmanager_event_recorder_bytes_written_total', 'Bytes of events that were handed to an output.', ['event_type', 'output']) // prettier-ignore
     this.#lost = metrics.counter('alertmanager_event_output_drops_total', 'Events an output had no room for, or could not write.', [
@@ -62,12 +62,12 @@ export class EventRecorder {
     try {
       for (const { name, path } of options.files) {
         const shown = `file:${name || path}`
-        opened.push(new FileOutput(shown, path, this.#parts, (count, why) => this.#lose(shown, count, why)))
+        opened.push(new FileOutput(shown, path, this.#deps, (count, why) => this.#lose(shown, count, why)))
       }
-      for (const webhook of options.webhooks) opened.push(new WebhookOutput(webhook, this.#parts, (name, count, why) => this.#lose(name, count, why)))
+      for (const webhook of options.webhooks) opened.push(new WebhookOutput(webhook, this.#deps, (name, count, why) => this.#lose(name, count, why)))
       for (const kafka of options.kafkas) opened.push(this.#kafka(kafka))
     } catch (thrown) {
-      this.#parts.logger.error({ err: messageOf(thrown) }, 'The outputs of event_recorder cannot be opened; those in use stay')
+      this.#deps.logger.error({ err: messageOf(thrown) }, 'The outputs of event_recorder cannot be opened; those in use stay')
       this.#closeAll(opened)
       return
     } // prettier-ignore
@@ -79,7 +79,7 @@ export class EventRecorder {
 
   record(data: EventData): void {
     if (this.#outputs.length === 0) return
-    const { clock, instance, position } = this.#parts
+    const { clock, instance, position } = this.#deps
     const place = position()
     const event = {
       '@timestamp': timestamp(momentOf(clock.nowMs())),
@@ -99,7 +99,7 @@ export class EventRecorder {
 
   /** A UUID that a group keeps for as long as it exists. */
   idOf(group: AlertGroup): string {
-    const known = this.#groupIds.get(group) ?? randomId(this.#parts.random)
+    const known = this.#groupIds.get(group) ?? randomId(this.#deps.random)
     this.#groupIds.set(group, known)
     return known
   }
@@ -111,10 +111,10 @@ export class EventRecorder {
   }
 
   #kafka(options: KafkaOutputOptions): EventOutput {
-    const output: KafkaOutput = new KafkaOutput(options, this.#parts, {
+    const output: KafkaOutput = new KafkaOutput(options, this.#deps, {
       onLost: (count, { kind, message }) => {
         this.#unproduced.labels(output.name, kind).inc(count)
-        this.#parts.logger.warn({ output: output.name, count, err: message }, 'Events are lost')
+        this.#deps.logger.warn({ output: output.name, count, err: message }, 'Events are lost')
       },
       onRetry: ({ kind }) => this.#retried.labels(output.name, kind).inc(),
     })
@@ -122,7 +122,7 @@ export class EventRecorder {
   }
 
   #stdout(name: string): EventOutput {
-    const { print } = this.#parts
+    const { print } = this.#deps
     return {
       name: name === '' ? 'stdout' : `stdout:${name}`,
       write: (event) => (print(`${event}\n`), true),
@@ -132,13 +132,13 @@ export class EventRecorder {
 
   #closeAll(outputs: readonly EventOutput[]): void {
     for (const output of outputs) {
-      output.close().catch((thrown: unknown) => this.#parts.logger.warn({ output: output.name, err: messageOf(thrown) }, 'Closing an output of events failed')) // prettier-ignore
+      output.close().catch((thrown: unknown) => this.#deps.logger.warn({ output: output.name, err: messageOf(thrown) }, 'Closing an output of events failed')) // prettier-ignore
     }
   }
 
   #lose(output: string, count: number, why: string): void {
     // one warning for a thousand lost events
-    if (this.#lost.labels(output).value % 1000 === 0) this.#parts.logger.warn({ output, err: why }, 'Events are lost')
+    if (this.#lost.labels(output).value % 1000 === 0) this.#deps.logger.warn({ output, err: why }, 'Events are lost')
     this.#lost.labels(output).inc(count)
   }
 }

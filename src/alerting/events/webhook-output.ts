@@ -16,12 +16,12 @@ const retryMsMax = 30_000
 /** How long `close` waits for events that have not been delivered. */
 const closingMsMax = 10_000
 
-type Parts = Readonly<{ clock: Clock; http: Http; logger: Logger }>
+type Dependencies = Readonly<{ clock: Clock; http: Http; logger: Logger }>
 
 export class WebhookOutput implements EventOutput {
   readonly name: string
   readonly #options: WebhookOutputOptions
-  readonly #parts: Parts
+  readonly #deps: Dependencies
   readonly #client: HttpClient
   readonly #onLost: (name: string, count: number, why: string) => void
   readonly #over = new Cancel()
@@ -31,12 +31,12 @@ export class WebhookOutput implements EventOutput {
   #isBatchDue = false
   #closed: (() => void) | null = null
 
-  constructor(options: WebhookOutputOptions, parts: Parts, onLost: (name: string, count: number, why: string) => void) {
+  constructor(options: WebhookOutputOptions, deps: Dependencies, onLost: (name: string, count: number, why: string) => void) {
     // without user names, passwords and parameters, which may be secret
     this.name = `webhook:${options.name || options.url.replace(/^([a-z]+:\/\/)[^/@]*@/i, '$1').replace(/[?#].*$/s, '')}`
     this.#options = options
-    this.#parts = parts
-    this.#client = parts.http.client(options.http)
+    this.#deps = deps
+    this.#client = deps.http.client(options.http)
     this.#onLost = onLost
   }
 
@@ -48,7 +48,7 @@ export class WebhookOutput implements EventOutput {
   }
 
   async close(): Promise<void> {
-    const timer = this.#parts.clock.after(closingMsMax, () => this.#over.cancel())
+    const timer = this.#deps.clock.after(closingMsMax, () => this.#over.cancel())
     await new Promise<void>((resolve) => {
       this.#closed = resolve
       this.#next()
@@ -81,7 +81,7 @@ export class WebhookOutput implements EventOutput {
     }
     const isFull = count === batch.eventsMax || count < this.#waiting.length
     if (count > 0 && !isFull && !this.#isBatchDue && this.#closed === null) {
-      this.#batchTimer ??= this.#parts.clock.after(batch.waitMs, () => {
+      this.#batchTimer ??= this.#deps.clock.after(batch.waitMs, () => {
         this.#batchTimer = null
         this.#isBatchDue = true
         this.#next()
@@ -101,8 +101,8 @@ export class WebhookOutput implements EventOutput {
       const problem = await this.#post(body)
       if (problem === null) return
       if (attempt >= attemptsMax || this.#over.aborted) return this.#onLost(this.name, events.length, problem)
-      this.#parts.logger.warn({ output: this.name, attempt, err: problem }, 'Events cannot be sent, will retry later')
-      await this.#parts.clock.sleep(Math.min(retryMs * 2 ** (attempt - 1), retryMsMax))
+      this.#deps.logger.warn({ output: this.name, attempt, err: problem }, 'Events cannot be sent, will retry later')
+      await this.#deps.clock.sleep(Math.min(retryMs * 2 ** (attempt - 1), retryMsMax))
     }
   }
 

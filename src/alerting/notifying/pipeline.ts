@@ -12,7 +12,7 @@ import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { Ending } from './ending.ts'
 import { lookAt, mutedHashes, timeMute, type Look, type Muting } from './look.ts'
-import type { PipelineParts } from './parts.ts'
+import type { PipelineDependencies } from './dependencies.ts'
 import { logKeepMs } from './reason.ts'
 import { nameOf, Teller, type RouteLabels } from './teller.ts'
 
@@ -24,17 +24,17 @@ export type PipelineOptions = Muting &
   }>
 
 export class Pipeline {
-  readonly #parts: PipelineParts
+  readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
   readonly #ending: Ending
   readonly #teller: Teller
   readonly #muteEnds: MuteEnds
 
-  constructor(parts: PipelineParts, options: PipelineOptions) {
-    this.#parts = parts
+  constructor(deps: PipelineDependencies, options: PipelineOptions) {
+    this.#deps = deps
     this.#options = options
-    this.#ending = new Ending(parts.clock)
-    this.#teller = new Teller(parts, options.routeLabels, this.#ending)
+    this.#ending = new Ending(deps.clock)
+    this.#teller = new Teller(deps, options.routeLabels, this.#ending)
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
@@ -51,7 +51,7 @@ export class Pipeline {
   lastToldMs(group: AlertGroup): number | null {
     let last: number | null = null
     for (const receiver of this.#receiversOf(group)) {
-      const entry = this.#parts.log.lookUp(group.key, nameOf(group, receiver))
+      const entry = this.#deps.log.lookUp(group.key, nameOf(group, receiver))
       if (entry !== null && entry.firing.length > 0) last = Math.max(last ?? 0, entry.sentAtMs)
     }
     return last
@@ -60,7 +60,7 @@ export class Pipeline {
   /** How long time intervals will still mute a group that was muted at its last flush; null: longer than `withinMs`, or the group is not muted. */
   untilUnmutedMs(group: AlertGroup, withinMs: number): number | null {
     if (group.mutedBy.length === 0) return null
-    const nowMs = this.#parts.clock.nowMs()
+    const nowMs = this.#deps.clock.nowMs()
     const endMs = this.#muteEnds(group.route, nowMs, nowMs + withinMs)
     return endMs === null ? null : endMs - nowMs
   }
@@ -72,12 +72,12 @@ export class Pipeline {
     } catch (thrown) {
       // a bug: other groups are not affected, and this one is tried again at its next flush
       const stack = thrown instanceof Error ? thrown.stack : undefined
-      this.#parts.logger.error({ aggrGroup: group.key, err: messageOf(thrown), stack }, 'Notifying of a group failed')
+      this.#deps.logger.error({ aggrGroup: group.key, err: messageOf(thrown), stack }, 'Notifying of a group failed')
     }
   }
 
   async #flush(group: AlertGroup): Promise<void> {
-    const { peer, decisions, peerTimeoutMs, events } = this.#parts
+    const { peer, decisions, peerTimeoutMs, events } = this.#deps
     group.flushes++
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
@@ -95,7 +95,7 @@ export class Pipeline {
     const outcomes = isQuiet
       ? []
       : await Promise.all(this.#receiversOf(group).map((one) => this.#teller.tell(group, one, first, second, lookAgain)))
-    if (second.told.length === 0 && this.#parts.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
+    if (second.told.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
     if (outcomes.includes('failed')) return
     const settled = isQuiet || outcomes.includes('earlier') ? first.resolved : second.resolved
     // alerts that have changed since, because they fire again, stay in the group
@@ -110,7 +110,7 @@ export class Pipeline {
    * log still has them as firing if their end was not sent, because they were muted or because of `send_resolved`.
    */
   async #forget(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
-    const { log } = this.#parts
+    const { log } = this.#deps
     const gone = new Set(resolved.map(({ identity }) => identity.hash))
     for (const receiver of this.#receiversOf(group)) {
       const entry = log.lookUp(group.key, nameOf(group, receiver))
@@ -122,7 +122,7 @@ export class Pipeline {
 
   /** Notes in the notification log that the whole group is muted. Receivers still know what they were told before. */
   async #noteMuted(group: AlertGroup, muted: BigUint64Array): Promise<void> {
-    const { log } = this.#parts
+    const { log } = this.#deps
     for (const receiver of this.#receiversOf(group)) {
       const name = nameOf(group, receiver)
       const entry = log.lookUp(group.key, name)
@@ -138,7 +138,7 @@ export class Pipeline {
 
   /** Takes a look at the group, and records which alerts are muted and why. */
   #look(group: AlertGroup): Look {
-    const { clock, decisions, events, metrics } = this.#parts
+    const { clock, decisions, events, metrics } = this.#deps
     const look = lookAt(group, this.#options, clock.nowMs())
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {

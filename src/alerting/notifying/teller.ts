@@ -14,7 +14,7 @@ import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { mutedHashes, type Look } from './look.ts'
-import type { PipelineParts } from './parts.ts'
+import type { PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, repeatMs } from './reason.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
@@ -51,15 +51,15 @@ type Round = {
 }
 
 export class Teller {
-  readonly #parts: PipelineParts
+  readonly #deps: PipelineDependencies
   readonly #routeLabels: RouteLabels
   readonly #ending: Ending
   readonly #gates = new Map<Receiver, Gate>()
   /** By group and integration. */
   readonly #unsure = new Map<string, Unsure>()
 
-  constructor(parts: PipelineParts, routeLabels: RouteLabels, ending: Ending) {
-    this.#parts = parts
+  constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending) {
+    this.#deps = deps
     this.#routeLabels = routeLabels
     this.#ending = ending
   }
@@ -70,7 +70,7 @@ export class Teller {
    * @param lookAgain takes a new look at the group when a busy receiver is ready
    */
   async tell(group: AlertGroup, receiver: Receiver, first: Look, second: Look, lookAgain: () => Look): Promise<Outcome> {
-    const { clock, metrics, log, peer, peerTimeoutMs } = this.#parts
+    const { clock, metrics, log, peer, peerTimeoutMs } = this.#deps
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
@@ -125,7 +125,7 @@ export class Teller {
 
   /** Sends a notification through the gate of its receiver, and closes the gate if the receiver asks for a pause. */
   async #attempt(round: Round, reason: NotificationReason, data: ReceiverData): Promise<SendResult> {
-    const { clock, metrics } = this.#parts
+    const { clock, metrics } = this.#deps
     const { group, receiver, name, gate, look, endMs } = round
     const startedMs = clock.monotonicMs()
     const result = await this.#send(receiver, this.#notification(group, receiver, look, reason, data), endMs)
@@ -138,7 +138,7 @@ export class Teller {
 
   /** Waits before the next attempt if there is time for one. */
   async #failed(round: Round, result: Extract<SendResult, { kind: 'failed' }>): Promise<Outcome | 'again'> {
-    const { clock, random, logger } = this.#parts
+    const { clock, random, logger } = this.#deps
     const { group, receiver, name, look, endMs, attempts, retryMs } = round
     this.#note(group, name, look, 'failed', result.message)
     if (result.unsure === true && receiver.sendResolved) this.#doubt(group, name, look)
@@ -160,20 +160,20 @@ export class Teller {
   }
 
   #fail({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
-    const { metrics, logger } = this.#parts
+    const { metrics, logger } = this.#deps
     metrics.failed(receiver, name.groupName, this.#ending.isLeaving ? 'contextCanceled' : problem.reason)
     logger.error({ receiver: labelOf(name), aggrGroup: group.key, attempts, err: problem.message }, why)
     return 'failed'
   }
 
   #note(group: AlertGroup, name: NotifiedReceiver, look: Look, kind: 'sent' | 'deduplicated' | 'failed', why: string): void {
-    const { clock, decisions } = this.#parts
+    const { clock, decisions } = this.#deps
     const alerts = look.told.map(({ identity }) => identity)
     decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
   }
 
   #keep({ key, route }: AlertGroup, receiver: NotifiedReceiver, look: Look, data: ReceiverData): Promise<void> {
-    const { log, mutedInLog = false } = this.#parts
+    const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(look)
     const entry = {
       groupKey: key,
@@ -187,7 +187,7 @@ export class Teller {
   }
 
   async #sent({ group, receiver, name, look, attempts }: Round, reason: NotificationReason, data: ReceiverData): Promise<Outcome> {
-    const { events, logger } = this.#parts
+    const { events, logger } = this.#deps
     const quiet = new Set([...look.inhibited, ...look.silenced].map(({ alert }) => alert))
     this.#unsure.delete(placeOf(group, name))
     await this.#keep(group, name, look, data)
@@ -213,7 +213,7 @@ export class Teller {
     const { firing } = hashesOf(look)
     const place = placeOf(group, name)
     const before = this.#unsure.get(place)?.hashes ?? []
-    if (firing.length > 0) this.#unsure.set(place, { hashes: new Set([...before, ...firing]), atMs: this.#parts.clock.nowMs() })
+    if (firing.length > 0) this.#unsure.set(place, { hashes: new Set([...before, ...firing]), atMs: this.#deps.clock.nowMs() })
   }
 
   #notification(group: AlertGroup, receiver: Receiver, look: Look, reason: NotificationReason, data: ReceiverData): Notification {
@@ -226,7 +226,7 @@ export class Teller {
       routeLabels: this.#routeLabels(group, told),
       alerts,
       reason,
-      externalUrl: this.#parts.externalUrl,
+      externalUrl: this.#deps.externalUrl,
       data,
       nowMs: look.atMs,
     })
@@ -234,7 +234,7 @@ export class Teller {
 
   /** Makes one attempt, which is aborted at `endMs` or at shutdown. */
   async #send(receiver: Receiver, notification: Notification, endMs: number): Promise<SendResult> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     if (this.#ending.isLeaving) return { kind: 'failed', retry: true, reason: 'contextCanceled', message: 'the Alertmanager has stopped' }
     const over = new Cancel()
     const end = (): void => over.cancel()
@@ -251,7 +251,7 @@ export class Teller {
 
   #gateOf(receiver: Receiver): Gate {
     let gate = this.#gates.get(receiver)
-    if (gate === undefined) this.#gates.set(receiver, (gate = new Gate(this.#parts.clock, this.#ending.whenLeft)))
+    if (gate === undefined) this.#gates.set(receiver, (gate = new Gate(this.#deps.clock, this.#ending.whenLeft)))
     return gate
   }
 }

@@ -12,7 +12,7 @@ import type { FailureReason, Notification } from '../notification.ts'
 import { alertmanagerVersion } from '../version.ts'
 import { Answer } from './answer.ts'
 import { SendFailure } from './failure.ts'
-import type { ReceiverParts } from './parts.ts'
+import type { ReceiverDependencies } from './dependencies.ts'
 
 /** Receivers see the User-Agent of Prometheus' Alertmanager, for which they were made. */
 export const userAgent = `Alertmanager/${alertmanagerVersion}`
@@ -132,7 +132,7 @@ export async function post(client: HttpClient, request: Post, signal: Cancellati
 }
 
 /** A secret from the configuration, or the current content of its file. */
-export function secretOf(value: Secret | string, file: string, files: ReceiverParts['files'], name: string): string {
+export function secretOf(value: Secret | string, file: string, files: ReceiverDependencies['files'], name: string): string {
   const text = typeof value === 'string' ? value : value.reveal()
   if (text !== '' || file === '') return text
   try {
@@ -145,7 +145,7 @@ export function secretOf(value: Secret | string, file: string, files: ReceiverPa
 /** The address of an incoming webhook is its password. */
 export function hook(
   options: Readonly<{ webhook_url: Secret; webhook_url_file: string }>,
-  { files }: Pick<ReceiverParts, 'files'>,
+  { files }: Pick<ReceiverDependencies, 'files'>,
 ): string {
   return secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
 }

@@ -21,7 +21,7 @@ import { victorops } from './integrations/victorops.ts'
 import { webex } from './integrations/webex.ts'
 import { webhook } from './integrations/webhook.ts'
 import { wechat } from './integrations/wechat.ts'
-import type { Integration } from './parts.ts'
+import type { Integration } from './dependencies.ts'
 
 /** In the order in which Alertmanager prints them. */
 export const integrations = {

@@ -8,7 +8,7 @@ import type { Notification, Receiver, SendResult } from '../notification.ts'
 import type { Templates } from '../templates/templates.ts'
 import { SendFailure } from './failure.ts'
 import { type AnyEntry, namedIntegrations } from './integrations.ts'
-import type { Integration, ReceiverParts, Send } from './parts.ts'
+import type { Integration, ReceiverDependencies, Send } from './dependencies.ts'
 import type { ReceiverOptions } from './receiver.ts'
 import { Texts } from './texts.ts'
 
@@ -16,10 +16,10 @@ import { Texts } from './texts.ts'
 export const integrationNames: readonly string[] = namedIntegrations.map(([name]) => name)
 
 /** All integrations of one receiver. Nothing is sent, read or connected before the first notification. */
-export function openReceivers(options: ReceiverOptions, parts: ReceiverParts): readonly Receiver[] {
+export function openReceivers(options: ReceiverOptions, deps: ReceiverDependencies): readonly Receiver[] {
   return namedIntegrations.flatMap(([name, integration]) =>
     (options[`${name}_configs` as keyof ReceiverOptions] as readonly AnyEntry[]).map((entry, index) =>
-      openOne(entry, index, name, integration, options.name, parts),
+      openOne(entry, index, name, integration, options.name, deps),
     ),
   )
 }
@@ -30,18 +30,18 @@ function openOne(
   name: string,
   integration: Integration<AnyEntry>,
   receiver: string,
-  parts: ReceiverParts,
+  deps: ReceiverDependencies,
 ): Receiver {
-  const logger = parts.logger.child({ receiver, integration: `${name}[${index}]` })
+  const logger = deps.logger.child({ receiver, integration: `${name}[${index}]` })
   const written =
     options.http_config === undefined || options.http_config === null ? defaultHttpClientOptions : toHttpClientOptions(options.http_config)
-  const client = parts.http.client(integration.client?.(options, written, parts.environment) ?? written, name)
-  const send = integration.open(options, { ...parts, logger, client })
+  const client = deps.http.client(integration.client?.(options, written, deps.environment) ?? written, name)
+  const send = integration.open(options, { ...deps, logger, client })
   return {
     integration: name,
     index,
     sendResolved: options.send_resolved,
-    send: (notification, signal) => attempt(send, notification, signal, parts.templates, logger),
+    send: (notification, signal) => attempt(send, notification, signal, deps.templates, logger),
     close: () => client.close(),
   }
 }

@@ -3,7 +3,7 @@
 import type { HttpClient } from '../../ports/http.ts'
 import { accept, exchange, jsonText, reasonOf } from './exchange.ts'
 import { SendFailure } from './failure.ts'
-import type { Attempt } from './parts.ts'
+import type { Attempt } from './dependencies.ts'
 import { byteCount } from './size-limit.ts'
 
 /** Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again with half the size. */

@@ -1,7 +1,7 @@
 // `receiver test`: sends a notification of an invented alert, with the configuration of the receiver.
 import type { Notification, Receiver } from '../../alerting/notification.ts'
 import { openReceivers } from '../../alerting/receivers/open.ts'
-import type { ReceiverParts } from '../../alerting/receivers/parts.ts'
+import type { ReceiverDependencies } from '../../alerting/receivers/dependencies.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
@@ -29,15 +29,15 @@ export async function testReceiver(
   words: readonly string[],
   test: ReceiverTest,
   session: Session,
-  parts: Omit<ReceiverParts, 'templates' | 'logger'>,
+  deps: Omit<ReceiverDependencies, 'templates' | 'logger'>,
 ): Promise<boolean> {
   if (test.configFile === '')
     throw new PromhiveError('BAD_REQUEST', '--config.file is required, because servers do not reveal their passwords')
   const config = await configurationOf(test.configFile, { ...session, hasServer: false })
-  const opened = templatesOf(config.templates, session.io, parts.clock)
+  const opened = templatesOf(config.templates, session.io, deps.clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   const options = receiverNamed(config.receivers, name)
-  const receivers = openReceivers(options, { ...parts, templates: opened.templates, logger: { ...silentLogger, child: () => ({ ...silentLogger, error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`) }) } }) // prettier-ignore
+  const receivers = openReceivers(options, { ...deps, templates: opened.templates, logger: { ...silentLogger, child: () => ({ ...silentLogger, error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`) }) } }) // prettier-ignore
   const chosen = receivers.filter(({ integration, index }) => ['', integration, `${integration}[${index}]`].includes(test.integration))
   if (chosen.length === 0)
     throw new PromhiveError(
@@ -45,7 +45,7 @@ export async function testReceiver(
       `receiver ${name} has ${receivers.length === 0 ? 'no integrations: it drops all notifications' : `no ${test.integration}`}`,
     )
   const results = await Promise.all(
-    chosen.map((receiver) => sendOnce(receiver, notificationOf(name, words, test, session), test.timeoutMs, parts, session)),
+    chosen.map((receiver) => sendOnce(receiver, notificationOf(name, words, test, session), test.timeoutMs, deps, session)),
   )
   return results.every(Boolean)
 }
@@ -54,7 +54,7 @@ async function sendOnce(
   receiver: Receiver,
   notification: Notification,
   timeoutMs: number,
-  { clock }: Pick<ReceiverParts, 'clock'>,
+  { clock }: Pick<ReceiverDependencies, 'clock'>,
   { io }: Session,
 ): Promise<boolean> {
   const signal = new Cancel()

@@ -12,10 +12,14 @@ import type { Resolutions } from '../downsampling/resolutions.ts'
 /** Marked blocks are kept for this time, because servers with an old list of the bucket still read them. */
 const deletedAfterMs = 48 * 3_600_000
 
-export type MarkingParts = Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
+export type MarkingDependencies = Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
 
 /** Marks blocks of this server that larger ones cover, and removes those that were marked two days ago. */
-export async function cleanUp({ entries, halfRemoved }: Catalog, labels: Labels, { bucket, clock, logger }: MarkingParts): Promise<void> {
+export async function cleanUp(
+  { entries, halfRemoved }: Catalog,
+  labels: Labels,
+  { bucket, clock, logger }: MarkingDependencies,
+): Promise<void> {
   for (const ulid of halfRemoved) await removeBlock(bucket, ulid)
   const own = entries.filter(({ block }) => labelsKey(block.labels) === labelsKey(labels))
   // a block that is itself marked for deletion cannot replace others
@@ -35,7 +39,7 @@ export async function cleanUp({ entries, halfRemoved }: Catalog, labels: Labels,
 }
 
 /** Marks blocks of this server that are older than the retention of their resolution. */
-export async function markExpired(resolutions: Resolutions, { bucket, clock, logger }: MarkingParts): Promise<void> {
+export async function markExpired(resolutions: Resolutions, { bucket, clock, logger }: MarkingDependencies): Promise<void> {
   for (const { block } of resolutions.expired()) {
     await markForDeletion(bucket, block.ulid, 'older than its resolution is kept', clock.nowMs())
     logger.info({ ulid: block.ulid, resolutionMs: block.resolutionMs }, 'a block in the bucket is older than its retention')

@@ -54,7 +54,7 @@ export type AlertmanagerOptions = Readonly<{
 /** Receivers of a configuration, and a function that evaluates the templates in the labels of its routes. */
 export type OpenedReceivers = Pick<PipelineOptions, 'receivers' | 'routeLabels'>
 
-export type AlertmanagerParts = Readonly<{
+export type AlertmanagerDependencies = Readonly<{
   clock: Clock
   random: Pick<Rng, 'next'>
   logger: Logger
@@ -96,7 +96,7 @@ export class Alertmanager {
   readonly peer: Peer
   readonly decisions = new Decisions()
   readonly startedMs: number
-  readonly #parts: AlertmanagerParts
+  readonly #deps: AlertmanagerDependencies
   readonly #alerts: AlertStore
   readonly #metrics: AlertmanagerMetrics
   #running: Running | null = null
@@ -104,17 +104,17 @@ export class Alertmanager {
   /** Replaced configurations whose last notifications are still being sent. */
   readonly #leaving = new Set<Promise<void>>()
 
-  constructor(options: AlertmanagerOptions, parts: AlertmanagerParts) {
+  constructor(options: AlertmanagerOptions, deps: AlertmanagerDependencies) {
     this.options = options
-    this.#parts = parts
-    this.silences = parts.events === null ? parts.silences : recordedSilences(parts.silences, parts.events)
-    this.peer = parts.peer
-    this.startedMs = parts.clock.nowMs()
+    this.#deps = deps
+    this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
+    this.peer = deps.peer
+    this.startedMs = deps.clock.nowMs()
     this.#alerts = new AlertStore({ perNameMax: options.alertsPerNameMax })
-    this.#metrics = new AlertmanagerMetrics(parts.metrics, {
+    this.#metrics = new AlertmanagerMetrics(deps.metrics, {
       alertsPerNameMax: options.alertsPerNameMax,
       groups: () => this.#running?.dispatcher.all() ?? [],
-      nowMs: () => parts.clock.nowMs(),
+      nowMs: () => deps.clock.nowMs(),
       groupKeys: options.groupKeysInMetrics,
       alertNames: options.alertNamesInMetrics,
     })
@@ -134,11 +134,11 @@ export class Alertmanager {
 
   /** Applies a configuration. Groups of unchanged routes keep their schedule. Throws if a receiver is invalid, and then changes nothing. */
   apply(config: AlertmanagerConfig): void {
-    const { clock, random, logger, runtime, log, peer, notificationMetrics, events } = this.#parts
+    const { clock, random, logger, runtime, log, peer, notificationMetrics, events } = this.#deps
     const { externalUrl, mutedInLog = false, peerTimeoutMs, startDelayMs } = this.options
     const tree = new Route(config.route)
     const used = new Set(Array.from(tree.all(), ({ receiver }) => receiver))
-    const opened = this.#parts.openReceivers(config, used)
+    const opened = this.#deps.openReceivers(config, used)
     for (const warning of config.warnings) logger.warn({}, warning)
     for (const { key, parent, repeatIntervalMs } of tree.all()) {
       if (repeatIntervalMs <= log.retentionMs || repeatIntervalMs === parent?.repeatIntervalMs) continue
@@ -177,7 +177,7 @@ export class Alertmanager {
       await dispatcher.stop(sendingMsMax)
       pipeline.cut()
       await Promise.all(receivers.map((receiver) => receiver.close()))
-    })().catch((thrown: unknown) => this.#parts.logger.warn({ err: messageOf(thrown) }, 'Closing receivers failed'))
+    })().catch((thrown: unknown) => this.#deps.logger.warn({ err: messageOf(thrown) }, 'Closing receivers failed'))
     this.#leaving.add(gone)
     void gone.then(() => this.#leaving.delete(gone))
   }
@@ -193,14 +193,14 @@ export class Alertmanager {
   async postInTurns(posted: readonly PostedAlert[]): Promise<string[]> {
     const request: PostRequest = { taken: [], problems: [] }
     for (const [i, one] of posted.entries()) {
-      if (i > 0 && i % alertsPerTurn === 0) await this.#parts.clock.sleep(0)
+      if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
       this.#take(one, request)
     }
     return this.#handOver(request)
   }
 
   #take(posted: PostedAlert, { taken, problems }: PostRequest): void {
-    const { clock, logger, events } = this.#parts
+    const { clock, logger, events } = this.#deps
     const { resolveTimeoutMs } = this.#current.config
     const nowMs = clock.nowMs()
     const alert = completeAlert(posted, { nowMs, resolveTimeoutMs, identityOf: (labels) => this.#alerts.identityOf(labels) })
@@ -224,7 +224,7 @@ export class Alertmanager {
 
   /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
   #handOver({ taken, problems }: PostRequest): string[] {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const { inhibitor, dispatcher } = this.#current
     const startedMs = clock.monotonicMs()
     for (const alert of taken) inhibitor.add(alert)
@@ -235,7 +235,7 @@ export class Alertmanager {
 
   /** Alerts that are not resolved. */
   *alerts(): Generator<Alert> {
-    const nowMs = this.#parts.clock.nowMs()
+    const nowMs = this.#deps.clock.nowMs()
     for (const alert of this.#alerts.all()) if (alert.endsAt.ms >= nowMs) yield alert
   }
   groups(): AlertGroup[] {
@@ -247,7 +247,7 @@ export class Alertmanager {
   }
   /** The labels of the group's route, evaluated for its present alerts. */
   routeLabels(group: AlertGroup): Labels {
-    const nowMs = this.#parts.clock.nowMs()
+    const nowMs = this.#deps.clock.nowMs()
     if (Object.keys(group.route.labels).length === 0) return []
     return this.#current.routeLabels(
       group,
@@ -256,14 +256,14 @@ export class Alertmanager {
   }
   /** Names of the time intervals that mute a group now. */
   mutedBy({ route }: AlertGroup): readonly string[] {
-    return mutingIntervals(route, this.#current.intervals, this.#parts.clock.nowMs())
+    return mutingIntervals(route, this.#current.intervals, this.#deps.clock.nowMs())
   }
   untilDueMs(group: AlertGroup): number {
-    return group.dueMs - this.#parts.clock.monotonicMs()
+    return group.dueMs - this.#deps.clock.monotonicMs()
   }
   /** The silences and alerts that suppress an alert now. */
   suppressionOf(alert: AlertIdentity): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
-    const nowMs = this.#parts.clock.nowMs()
+    const nowMs = this.#deps.clock.nowMs()
     const inhibition = this.#current.inhibitor.inhibitionOf(alert, nowMs)
     const silencedBy = silencesOf(alert.labels, this.silences, nowMs)
     if (inhibition === null && silencedBy.length === 0) return notSuppressed
@@ -271,7 +271,7 @@ export class Alertmanager {
   }
 
   #sweepLater(): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     this.#sweeper = clock.after(this.options.sweepIntervalMs, () => {
       const nowMs = clock.nowMs()
       this.#alerts.sweep(nowMs)

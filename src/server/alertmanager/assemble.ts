@@ -5,7 +5,7 @@ import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer } from '../../../cluster/gossip/peer.ts'
 import { started, stopped } from '../../alerting/events/event-data.ts'
 import { noEventOutputs } from '../../alerting/events/output.ts'
-import { EventRecorder, type RecorderParts } from '../../alerting/events/recorder.ts'
+import { EventRecorder, type RecorderDependencies } from '../../alerting/events/recorder.ts'
 import { loggedSilences } from '../../alerting/logged-silences.ts'
 import { DecisionsFile } from '../../alerting/notifying/decisions-file.ts'
 import { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
@@ -39,7 +39,7 @@ export type AlertmanagerPorts = Readonly<{
   /** Further parts that receivers need. */
   receivers: Omit<ReceiverOpening, 'clock' | 'logger' | 'externalUrl'>
   /** Further parts that the event recorder needs. */
-  events: Pick<RecorderParts, 'openFile' | 'openKafka' | 'print' | 'instance'>
+  events: Pick<RecorderDependencies, 'openFile' | 'openKafka' | 'print' | 'instance'>
   /** Certificates of --cluster.tls-config; null: connections between peers are not encrypted. */
   clusterTls: GossipOptions['tls']
 }>

@@ -1,6 +1,6 @@
 // Opens the receivers to which the routes of a configuration lead, with their templates.
 import { openReceivers } from '../../alerting/receivers/open.ts'
-import type { ReceiverParts } from '../../alerting/receivers/parts.ts'
+import type { ReceiverDependencies } from '../../alerting/receivers/dependencies.ts'
 import { openTemplates } from '../../alerting/templates/templates.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -10,7 +10,7 @@ import type { ConfigFiles } from '../../config/config-files.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import type { OpenedReceivers } from './alertmanager.ts'
 
-export type ReceiverOpening = Omit<ReceiverParts, 'templates'> &
+export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   Readonly<{
     templateFiles: ConfigFiles
     /** The time zone that templates use for local times. */
@@ -20,8 +20,8 @@ export type ReceiverOpening = Omit<ReceiverParts, 'templates'> &
   }>
 
 /** @throws PromhiveError CONFIG_INVALID if a template file cannot be read, or is invalid. */
-export function openConfiguredReceivers(config: AlertmanagerConfig, used: ReadonlySet<string>, parts: ReceiverOpening): OpenedReceivers {
-  const { templateFiles, localZone, externalUrl, clock, logger } = parts
+export function openConfiguredReceivers(config: AlertmanagerConfig, used: ReadonlySet<string>, deps: ReceiverOpening): OpenedReceivers {
+  const { templateFiles, localZone, externalUrl, clock, logger } = deps
   const files = config.templates
     .flatMap((pattern) => templateFiles.glob(pattern))
     .map((path) => {
@@ -38,7 +38,7 @@ export function openConfiguredReceivers(config: AlertmanagerConfig, used: Readon
     receivers: new Map(
       config.receivers
         .filter(({ name }) => used.has(name))
-        .map((receiver) => [receiver.name, openReceivers(receiver, { ...parts, templates })]),
+        .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, templates })]),
     ),
     routeLabels({ route, labels }, alerts) {
       const written = labelsFromObject(route.labels)

@@ -14,7 +14,7 @@ import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { HistoryOverview, HistoryWork } from '../../../protocols/http/history-answers.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { HistoryClient } from '../../../actors/history/client.ts'
-import { HiveShipping, type HiveShippingParts } from '../../../actors/history/hive-shipping.ts'
+import { HiveShipping, type HiveShippingDependencies } from '../../../actors/history/hive-shipping.ts'
 import { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
@@ -41,7 +41,7 @@ export type HistoryPorts = Readonly<{
 /** What the history needs of a hive: one of its nodes uploads and compacts for all. */
 export type HistoryOfHive = Readonly<{
   hive: Readonly<{ membership: Pick<Membership, 'number' | 'table' | 'work'> }>
-  storage: Readonly<{ collectWindow: HiveShippingParts['collect'] }>
+  storage: Readonly<{ collectWindow: HiveShippingDependencies['collect'] }>
 }>
 
 export type ServerHistory = Readonly<{
@@ -254,7 +254,7 @@ export async function openHistory(
 }
 
 /** This node's share in the work that one node does for the whole hive. */
-function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingParts, 'isOwn' | 'rank'> {
+function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
   const { number, work } = membership
   return {
     isOwn: () => work.isOwn(work.slotOf('history')),

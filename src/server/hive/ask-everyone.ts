@@ -13,7 +13,7 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
 
 /** Asks only this node. */
 export type AskOwn = <Q, A>(channel: Channel<Q, A>, question: Q) => Promise<A>
-export type EveryoneParts = Readonly<{ bus: Bus; membership: NodeMembership; ask: AskOwn; logger: Logger }>
+export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; ask: AskOwn; logger: Logger }>
 
 const itemsInPiece = 200
 
@@ -76,7 +76,7 @@ function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (ite
  * Answers the questions of other nodes, and returns a function that asks all nodes if a question concerns their common work. If a live node
  * does not answer, this is logged, and its part is missing.
  */
-export function askEveryone({ bus, membership, ask, logger }: EveryoneParts): Readonly<{ ask: AskOwn; close(): void }> {
+export function askEveryone({ bus, membership, ask, logger }: EveryoneDependencies): Readonly<{ ask: AskOwn; close(): void }> {
   const subject = (node: number, channel: string): string => `status.${node}.${channel}`
   const endings = Object.values(questions)
     .filter(({ name }) => name in together)

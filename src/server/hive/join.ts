@@ -28,7 +28,7 @@ export type JoinOptions = Readonly<{
   /** See MembershipOptions. */
   setDataAside: (() => Promise<void>) | null
 }>
-export type JoinParts = Readonly<{ clock: Clock; random: Random; disk: Disk; logger: Logger }>
+export type JoinDependencies = Readonly<{ clock: Clock; random: Random; disk: Disk; logger: Logger }>
 
 /** The services that a member of a hive has in addition to a single node. */
 export interface Hive {
@@ -44,10 +44,10 @@ export interface Hive {
 }
 
 /** @throws PromhiveError with what is in the way: flags, servers, another hive's data directory. */
-export async function joinHive(options: JoinOptions, parts: JoinParts): Promise<Hive> {
+export async function joinHive(options: JoinOptions, deps: JoinDependencies): Promise<Hive> {
   const { flags, dataDirectory } = options
   checkFlags(flags)
-  const { clock, random, disk, logger } = parts
+  const { clock, random, disk, logger } = deps
   const directory = `${dataDirectory}/promhive`
   const { servers, tls, credentials } = parseNatsAddresses(flags['cluster.nats'])
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'

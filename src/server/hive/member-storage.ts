@@ -37,7 +37,7 @@ import { handOver } from '../../../actors/hive/hand-over.ts'
 import { HiveHolders } from '../../../actors/hive/hive-holders.ts'
 import { HiveLog } from '../../../actors/hive/hive-log.ts'
 import { LogChanges } from '../../../actors/hive/log-changes.ts'
-import { PeerAnswers, type PeerAnswersParts } from '../../../actors/hive/peer-answers.ts'
+import { PeerAnswers, type PeerAnswersDependencies } from '../../../actors/hive/peer-answers.ts'
 import { Peers } from '../../../actors/hive/peers.ts'
 import { HiveRemoteWrite } from '../../../actors/hive/remote-write.ts'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
@@ -56,7 +56,7 @@ import type { CopyPlace } from '../../../actors/storage-shard/main/other-copies.
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
 
-export type MemberStorageParts = Readonly<{
+export type MemberStorageDependencies = Readonly<{
   bus: Bus
   log: SharedLog
   /** The shared progress of remote write in a shard. */
@@ -87,7 +87,7 @@ function isAlone({ ready }: TableRow, node: number): boolean {
 export class MemberStorage implements HivePart {
   readonly held: readonly number[]
   readonly horizon: RetentionHorizon
-  readonly #parts: MemberStorageParts
+  readonly #deps: MemberStorageDependencies
   readonly #log: HiveLog
   readonly #news: AppliedNews
   readonly #peers: Peers
@@ -112,15 +112,15 @@ export class MemberStorage implements HivePart {
   /** Executes this node's part of an order. */
   obey: (order: AdminOrder) => Promise<void> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
 
-  constructor(parts: MemberStorageParts) {
-    this.#parts = parts
-    const { membership, disk, dataDirectory } = parts
-    this.horizon = new RetentionHorizon(parts.bus)
-    this.#log = new HiveLog(parts.log, parts.clock)
-    this.#news = new AppliedNews(parts.bus, membership, parts.clock, this.#log)
-    this.#peers = new Peers(parts.http, membership, parts.clock)
+  constructor(deps: MemberStorageDependencies) {
+    this.#deps = deps
+    const { membership, disk, dataDirectory } = deps
+    this.horizon = new RetentionHorizon(deps.bus)
+    this.#log = new HiveLog(deps.log, deps.clock)
+    this.#news = new AppliedNews(deps.bus, membership, deps.clock, this.#log)
+    this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#changes = new LogChanges({
-      ...parts,
+      ...deps,
       ask: (...question) => this.#peers.ask(...question),
       renew: (shard) => this.#renew(shard),
       save: (shard) => this.#workers?.askOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
@@ -143,7 +143,7 @@ export class MemberStorage implements HivePart {
   }
 
   #useLogs(): void {
-    this.#parts.membership.table.rows.forEach((row, shard) => this.#log.use(shard, logOf(row)))
+    this.#deps.membership.table.rows.forEach((row, shard) => this.#log.use(shard, logOf(row)))
   }
 
   #renew(shard: number): void {
@@ -152,13 +152,13 @@ export class MemberStorage implements HivePart {
   }
 
   get recordBytesMax(): number {
-    return this.#parts.log.recordBytesMax
+    return this.#deps.log.recordBytesMax
   }
 
   async openLog(): Promise<HiveLog> {
-    const { log, disk, dataDirectory, logger, membership, clock } = this.#parts
+    const { log, disk, dataDirectory, logger, membership, clock } = this.#deps
     const looks = await Promise.allSettled(
-      this.#parts.membership.table.rows.map(async (_, shard) => {
+      this.#deps.membership.table.rows.map(async (_, shard) => {
         await this.#log.refresh(shard)
         const row = membership.table.rows[shard]!
         if (membership.isCutOff || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
@@ -187,7 +187,7 @@ export class MemberStorage implements HivePart {
 
   /** Stores the epoch on disk, so that none is used twice, even if the clock is wrong. */
   publisher(newest: number): number {
-    const { disk, dataDirectory, clock, membership } = this.#parts
+    const { disk, dataDirectory, clock, membership } = this.#deps
     const path = `${dataDirectory}/promhive/epoch`
     const before = disk.exists(path) ? Number(utf8Text(disk.read(path))) || 0 : 0
     const epoch = Math.max(before, newest, Math.floor(clock.nowMs() / 1000)) + 1
@@ -197,7 +197,7 @@ export class MemberStorage implements HivePart {
 
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
     const tell = (): void => this.#news.applied(shard, offset, refusals, publisher)
-    const isOwn = Math.floor(publisher / publisherEpochs) === this.#parts.membership.number
+    const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // if this node failed now, the servers might be the only others with this record, so it is written to disk before it is acknowledged
     if (this.#news.tells(shard) && this.#mayBeOnlyCopy(shard, isOwn)) void this.#received!.writeSoon().then(tell)
     else tell()
@@ -208,7 +208,7 @@ export class MemberStorage implements HivePart {
    * missing heartbeat is enough to assume that these may lack it.
    */
   #mayBeOnlyCopy(shard: number, isOwn: boolean): boolean {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     const { ready } = membership.table.rows[shard]!
     const hasIt = (node: number): boolean =>
       node !== membership.number && (isOwn ? membership.silenceMs(node) < heartbeatDueMs : membership.isAlive(node))
@@ -216,17 +216,17 @@ export class MemberStorage implements HivePart {
   }
 
   isFirst(shard: number): boolean {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     return membership.table.rows[shard]!.ready[0] === membership.number
   }
 
   isPartial(shard: number): boolean {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     return membership.table.rows[shard]!.partial?.includes(membership.number) === true
   }
 
   isCopiedAnew(shard: number): boolean {
-    const { membership, logger } = this.#parts
+    const { membership, logger } = this.#deps
     if (membership.table.rows[shard]!.ready.every((node) => node === membership.number)) return false
     logger.warn({ shard }, 'The log no longer contains the records that the copy of a shard lacks: the copy is replaced')
     this.#renew(shard)
@@ -238,7 +238,7 @@ export class MemberStorage implements HivePart {
       yield* this.#received!.read(shard, from)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
-      this.#parts.logger.error({ shard, from, err: thrown.message }, 'Stored records for a copy of a shard cannot be read completely')
+      this.#deps.logger.error({ shard, from, err: thrown.message }, 'Stored records for a copy of a shard cannot be read completely')
     }
   }
 
@@ -251,7 +251,7 @@ export class MemberStorage implements HivePart {
   }
 
   isInUse(shard: number, log: number): boolean {
-    return logOf(this.#parts.membership.table.rows[shard]!) === log
+    return logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
   continueLog(shard: number, copy: CopyPlace): Promise<CopyPlace | null> {
@@ -260,7 +260,7 @@ export class MemberStorage implements HivePart {
 
   /** Called if the servers have no table: asks the other members whether they have contact with the hive on other servers. */
   async #findOthers(): ReturnType<FindOthers> {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     const { nodes, revision } = membership.table
     const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
     const views = await Promise.allSettled(
@@ -276,7 +276,7 @@ export class MemberStorage implements HivePart {
   }
 
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders {
-    const { clock, membership, log, bus, logger } = this.#parts
+    const { clock, membership, log, bus, logger } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
     this.#news.tell((shard, offset, refusals, isPartial) => {
@@ -284,10 +284,10 @@ export class MemberStorage implements HivePart {
       appender.applied(shard, offset, refusals, isPartial)
     })
     const peers = this.#peers
-    const maker = new CopyMaker({ ...this.#parts, peers, bytesPerSecond: copyBytesPerSecond })
+    const maker = new CopyMaker({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond })
     this.#maker = maker
     const copies = new ShardCopies({
-      ...this.#parts,
+      ...this.#deps,
       workers,
       hiveLog: this.#log,
       maker,
@@ -296,7 +296,7 @@ export class MemberStorage implements HivePart {
       handOver: (...given) => handOver({ workers, appender, clock }, ...given),
     })
     this.#copies = copies
-    const own = new CopyAnswers({ ...this.#parts, copies, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
+    const own = new CopyAnswers({ ...this.#deps, copies, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
     this.#log.announceBy(appender)
     membership.onChange(() => this.#useLogs())
     this.#gone = new GoneNews({ membership, clock, logger })
@@ -305,18 +305,18 @@ export class MemberStorage implements HivePart {
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
     this.#early = new EarlySender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) copies.renew(shard)
-    const baseOf: PeerAnswersParts['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
+    const baseOf: PeerAnswersDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
     const onPlaced = async (): Promise<void> => void (await workers.askAll(operations.maintain, null))
-    const sentOf: PeerAnswersParts['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
-    const bring: PeerAnswersParts['bring'] = async (files, from) => {
+    const sentOf: PeerAnswersDependencies['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
+    const bring: PeerAnswersDependencies['bring'] = async (files, from) => {
       await maker.bring(from, broughtCopy, files)
       await onPlaced()
     }
-    const obey: PeerAnswersParts['obey'] = (order) => this.obey(order)
+    const obey: PeerAnswersDependencies['obey'] = (order) => this.obey(order)
     const recordsKept = (): number => this.recordsKept
-    const answers = new PeerAnswers({ ...this.#parts, workers, copies, own, obey, recordsKept, baseOf, sentOf, bring })
+    const answers = new PeerAnswers({ ...this.#deps, workers, copies, own, obey, recordsKept, baseOf, sentOf, bring })
     this.#answers = answers
-    this.#brought = new BroughtBlocks({ ...this.#parts, peers, give: (...given) => answers.give(...given), onPlaced })
+    this.#brought = new BroughtBlocks({ ...this.#deps, peers, give: (...given) => answers.give(...given), onPlaced })
     const needs = (): [number, number][] =>
       membership.table.rows.flatMap((_, shard) => {
         const needed = workers.holds(shard) ? this.#log.needed(shard) : undefined
@@ -327,9 +327,9 @@ export class MemberStorage implements HivePart {
     return new HiveHolders({ membership, own, peers, clock })
   }
 
-  remoteWrite(workers: StorageWorkers, parts: RemoteWriteOfHive): HiveRemoteWrite {
+  remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
     const ask: Peers['ask'] = (...question) => this.#peers.ask(...question)
-    return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#parts, ...parts, workers, hiveLog: this.#log, ask }))
+    return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, ask }))
   }
 
   get recordsKept(): number {
@@ -357,7 +357,7 @@ export class MemberStorage implements HivePart {
 
   /** Sends an order to all other nodes. Throws if one of them fails. A snapshot does not need silent nodes if others have their shards. */
   async order(order: AdminOrder): Promise<void> {
-    const { membership } = this.#parts
+    const { membership } = this.#deps
     const { table, number } = membership
     const isNeeded = (node: number): boolean => order.kind !== 'snapshot' || membership.isAlive(node)
     const others = table.nodes.filter((node) => node.number !== number && node.state !== 'left' && isNeeded(node.number))
@@ -369,7 +369,7 @@ export class MemberStorage implements HivePart {
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */
   collectWindow(window: Readonly<{ startMs: number; endMs: number }>, directory: string): Promise<string[]> {
-    return collectWindow(window, directory, { ...this.#parts, peers: this.#peers, maker: this.#maker!, own: this.#answers! })
+    return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, maker: this.#maker!, own: this.#answers! })
   }
 
   /** The path and handler for requests of other nodes. */
@@ -384,7 +384,7 @@ export class MemberStorage implements HivePart {
   async answer(secret: string, body: Uint8Array, gone: Cancellation): Promise<Readonly<{ status: number; body: Uint8Array }>> {
     try {
       const given = utf8Bytes(secret)
-      const wanted = utf8Bytes(this.#parts.membership.table.secret)
+      const wanted = utf8Bytes(this.#deps.membership.table.secret)
       if (given.length !== wanted.length || !timingSafeEqual(given, wanted))
         return { status: 403, body: utf8Bytes('this is for nodes of the hive') }
       const answers = this.#answers
@@ -392,7 +392,7 @@ export class MemberStorage implements HivePart {
       return { status: 200, body: encodePeerMessage(await answers.answer(decodePeerMessage(body) as PeerRequest, gone)) }
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError))
-        this.#parts.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
+        this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
       return { status: 500, body: encodeFailure(thrown) }
     }
   }
@@ -412,7 +412,7 @@ export class MemberStorage implements HivePart {
   }
 
   refusal(): string | null {
-    return this.#parts.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
+    return this.#deps.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
   }
 
   announceAgain(shard: number): void {
@@ -421,9 +421,9 @@ export class MemberStorage implements HivePart {
 
   /** Descriptions of what this node still has to do for its copies; empty if there is nothing. */
   unsettled(): string[] {
-    const { table } = this.#parts.membership
+    const { table } = this.#deps.membership
     const { rows } = table
-    const owed = rows.filter((_, shard) => this.isFirst(shard) && owedUntilMs(this.#parts.membership, shard) > -Infinity).length
+    const owed = rows.filter((_, shard) => this.isFirst(shard) && owedUntilMs(this.#deps.membership, shard) > -Infinity).length
     const lost = rows.filter((_, shard) => this.#workers?.holds(shard) === true && !this.#workers.isFollowing(shard)).length
     const outdated = this.#copies?.outdated ?? 0
     return [

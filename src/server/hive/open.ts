@@ -32,18 +32,18 @@ export async function openHiveNode(
   logger: Logger,
 ): Promise<HiveNode> {
   const { flags, dataDirectory, routePrefix } = settings
-  const parts = { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger }
+  const deps = { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger }
   const webConfig = flags['web.config.file']
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
-  const shards = shardsOf(parts.disk, dataDirectory)
-  const isNew = !parts.disk.exists(`${dataDirectory}/promhive/member.json`)
+  const shards = shardsOf(deps.disk, dataDirectory)
+  const isNew = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
   // until now, the node had its own log, whose records must be added to the shards
   if (isNew && shards !== null) {
     const alone = await openAlone()
     await sendRest(settings, loaded, alone, logger)
     await alone.close()
   }
-  const hasData = isNew && (shards !== null || blockNames(parts.disk, dataDirectory).length > 0)
+  const hasData = isNew && (shards !== null || blockNames(deps.disk, dataDirectory).length > 0)
   const hive = await joinHive(
     {
       flags,
@@ -51,16 +51,16 @@ export async function openHiveNode(
       routePrefix,
       certificate: web?.current().tls ? () => web.fingerprint() : null,
       shards,
-      setDataAside: hasData ? () => setDataAside(parts.disk, dataDirectory, openAlone) : null,
+      setDataAside: hasData ? () => setDataAside(deps.disk, dataDirectory, openAlone) : null,
     },
-    parts,
+    deps,
   )
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
-  const storage = new MemberStorage({ ...parts, ...hive, http, dataDirectory })
+  const storage = new MemberStorage({ ...deps, ...hive, http, dataDirectory })
   hive.membership.isLogSilent = () => storage.isLogSilent
   const leave = async (): Promise<void> => {
     const [statefulSet, kubeconfig] = [flags['cluster.stateful-set'], flags['kubernetes.monitors.kubeconfig-file']]
-    const ports = { disk: parts.disk, http, environment: process.env, logger }
+    const ports = { disk: deps.disk, http, environment: process.env, logger }
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
     logger.info({ statefulSet }, 'The StatefulSet was scaled down: this node gives its samples to others, and ends then')
     await hive.membership.leave()

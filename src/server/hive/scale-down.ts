@@ -8,7 +8,7 @@ import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Http } from '../../ports/http.ts'
 
-export type ScaleDownParts = Readonly<{
+export type ScaleDownDependencies = Readonly<{
   disk: Disk
   http: Http
   environment: Readonly<Record<string, string | undefined>>
@@ -26,7 +26,7 @@ export async function isScaledAway(
   statefulSet: string,
   pod: string,
   kubeconfigFile: string,
-  { disk, http, environment, logger }: ScaleDownParts,
+  { disk, http, environment, logger }: ScaleDownDependencies,
 ): Promise<boolean> {
   const number = Number(/-(\d+)$/.exec(pod)?.[1] ?? NaN)
   if (Number.isNaN(number)) return false

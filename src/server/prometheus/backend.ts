@@ -42,7 +42,7 @@ import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { Storage } from '../storage/storage.ts'
 
-export type BackendParts = Readonly<{
+export type BackendDependencies = Readonly<{
   settings: Settings
   disk: Disk
   clock: Clock
@@ -77,37 +77,37 @@ export type BackendParts = Readonly<{
   ask: <Q, A>(channel: Channel<Q, A>, question: Q) => Promise<A>
 }>
 
-export function apiBackend(parts: BackendParts): ApiBackend {
-  const { settings } = parts
-  const workers = (): Storage['workers'] => parts.storage().workers
+export function apiBackend(deps: BackendDependencies): ApiBackend {
+  const { settings } = deps
+  const workers = (): Storage['workers'] => deps.storage().workers
   let madeFor: Storage | null = null
   let made: SeriesBackend | null = null
   const series = (): SeriesBackend => {
-    const storage = parts.storage()
+    const storage = deps.storage()
     if (made === null || madeFor !== storage) {
       madeFor = storage
       made = seriesBackend(
         storage,
-        () => parts.queries().remote,
-        () => parts.queries().history,
+        () => deps.queries().remote,
+        () => deps.queries().history,
       )
     }
     return made
   }
   const admin = (): NodeAdmin =>
-    adminBackend(workers(), parts.storage().appender, {
-      disk: parts.disk,
-      clock: parts.clock,
-      random: parts.random,
+    adminBackend(workers(), deps.storage().appender, {
+      disk: deps.disk,
+      clock: deps.clock,
+      random: deps.random,
       dataDirectory: settings.dataDirectory,
     })
   const queries: QueryBackend = {
-    query: (query, signal) => parts.queries().instant(query, signal),
-    queryRange: (query, signal) => parts.queries().range(query, signal),
-    cost: (query, range, signal) => parts.queries().cost(query, range, signal),
-    exemplars: (query, signal) => selectExemplars(parts.storage().holders, query, signal),
-    known: () => parts.queries().running.list(parts.clock.nowMs()),
-    stop: (id) => parts.queries().running.stop(id),
+    query: (query, signal) => deps.queries().instant(query, signal),
+    queryRange: (query, signal) => deps.queries().range(query, signal),
+    cost: (query, range, signal) => deps.queries().cost(query, range, signal),
+    exemplars: (query, signal) => selectExemplars(deps.storage().holders, query, signal),
+    known: () => deps.queries().running.list(deps.clock.nowMs()),
+    stop: (id) => deps.queries().running.stop(id),
     lookbackMs: settings.flags['query.lookback-delta'],
   }
   const lists: SeriesBackend = {
@@ -118,65 +118,65 @@ export function apiBackend(parts: BackendParts): ApiBackend {
     samples: (query, signal) => series().samples(query, signal),
     chunks: (query, signal) => series().chunks(query, signal),
   }
-  const external = (): Labels => parts.loaded().config.global.externalLabels
+  const external = (): Labels => deps.loaded().config.global.externalLabels
   const areShown = settings.flags['query.external-labels']
   return {
-    life: { state: parts.state, reload: parts.reload, quit: parts.quit },
+    life: { state: deps.state, reload: deps.reload, quit: deps.quit },
     language: queryLanguage(settings.promql),
     queries: areShown ? labelledQueries(queries, external, settings.promql) : queries,
     series: areShown ? labelledSeries(lists, external) : lists,
-    targets: targetsBackend(parts),
+    targets: targetsBackend(deps),
     rules: {
-      groups: () => parts.ask(questions.ruleGroups, null),
-      evaluateNow: (address) => parts.ask(questions.evaluateNow, address),
+      groups: () => deps.ask(questions.ruleGroups, null),
+      evaluateNow: (address) => deps.ask(questions.evaluateNow, address),
       pause: (address, forMs) =>
-        parts.ask(questions.pauseGroup, orderAt(parts.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
+        deps.ask(questions.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
     },
-    status: statusBackend(parts),
+    status: statusBackend(deps),
     admin: {
       deleteSeries: (matchers, startMs, endMs) => admin().deleteSeries(matchers, startMs, endMs),
       async cleanTombstones() {
-        await Promise.all([admin().cleanTombstones(), parts.orderOthers?.({ kind: 'cleanTombstones' })])
+        await Promise.all([admin().cleanTombstones(), deps.orderOthers?.({ kind: 'cleanTombstones' })])
       },
       async snapshot(skipHead) {
         const name = await admin().snapshot(skipHead)
-        await parts.orderOthers?.({ kind: 'snapshot', name, skipHead })
+        await deps.orderOthers?.({ kind: 'snapshot', name, skipHead })
         return name
       },
     },
-    appender: parts.appender,
-    otlp: parts.otlp,
+    appender: deps.appender,
+    otlp: deps.otlp,
     consoles: consoles({
       templates: settings.flags['web.console.templates'],
       libraries: settings.flags['web.console.libraries'],
       externalUrl: settings.externalUrl,
-      externalLabels: () => parts.loaded().config.global.externalLabels,
+      externalLabels: () => deps.loaded().config.global.externalLabels,
       async query(expr, timeMs, signal, origin) {
-        const found = await parts.queries().ruleQuery(expr, timeMs, signal, origin)
+        const found = await deps.queries().ruleQuery(expr, timeMs, signal, origin)
         // A console page cannot show a warning, so it fails
         if (found.lacks !== undefined) throw new PromhiveError('UNAVAILABLE', found.lacks.join('; '))
         return found
       },
-      nowMs: () => parts.clock.nowMs(),
-      monotonicMs: () => parts.clock.monotonicMs(),
+      nowMs: () => deps.clock.nowMs(),
+      monotonicMs: () => deps.clock.monotonicMs(),
     }),
     ui: webApplication(),
     userAssets: userAssets(settings.flags['web.user-assets']),
     dashboards: dashboards({
       directory: settings.flags['web.dashboards'],
-      maps: parts.dashboardMaps,
-      clock: parts.clock,
-      scrapeIntervalMs: () => parts.loaded().config.global.scrapeIntervalMs,
-      ruleGroups: () => parts.ask(questions.ruleGroups, null),
+      maps: deps.dashboardMaps,
+      clock: deps.clock,
+      scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
+      ruleGroups: () => deps.ask(questions.ruleGroups, null),
       labelValues: async (label, matchers) => {
         const everything = { matchers: matchers.length === 0 ? [] : [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
         return (await series().labelValues(label, everything, new Cancel())).values
       },
-      metadata: () => parts.ask(questions.metadata, ''),
+      metadata: () => deps.ask(questions.metadata, ''),
     }),
-    profiles: parts.profiles,
-    cluster: parts.cluster,
-    alertmanager: parts.alertmanager,
+    profiles: deps.profiles,
+    cluster: deps.cluster,
+    alertmanager: deps.alertmanager,
   }
 }
 
@@ -185,7 +185,7 @@ function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: 
   return { ...what, untilMs: orderedMs + forMs, orderedMs }
 }
 
-function targetsBackend({ ask, loaded, clock }: BackendParts): TargetsBackend {
+function targetsBackend({ ask, loaded, clock }: BackendDependencies): TargetsBackend {
   return {
     active: () => ask(questions.activeTargets, null),
     dropped: () => ask(questions.droppedTargets, null),
@@ -207,13 +207,13 @@ function targetsBackend({ ask, loaded, clock }: BackendParts): TargetsBackend {
   }
 }
 
-function statusBackend(parts: BackendParts): StatusBackend {
-  const { settings } = parts
+function statusBackend(deps: BackendDependencies): StatusBackend {
+  const { settings } = deps
   /** Values of flags that follow from other flags and the configuration. */
   const worked = (): Partial<Settings['flags']> => {
     const address = { 'web.route-prefix': settings.routePrefix, 'web.external-url': settings.externalUrl }
     if (settings.isAgent) return address
-    const { retentionTimeMs, retentionSizeBytes } = parts.loaded().config.storage
+    const { retentionTimeMs, retentionSizeBytes } = deps.loaded().config.storage
     return {
       ...address,
       'storage.tsdb.retention.time': retentionTimeMs,
@@ -222,11 +222,11 @@ function statusBackend(parts: BackendParts): StatusBackend {
     }
   }
   return {
-    configYaml: () => parts.loaded().config.yaml,
-    history: () => parts.history(),
+    configYaml: () => deps.loaded().config.yaml,
+    history: () => deps.history(),
     async monitors() {
-      const found = parts.monitors()
-      return found === null ? null : withTargets(found, parts.loaded().config.scrapeJobs, targetsBackend(parts))
+      const found = deps.monitors()
+      return found === null ? null : withTargets(found, deps.loaded().config.scrapeJobs, targetsBackend(deps))
     },
     flags: () => flagsForApi(settings.flags, worked()),
     flagDefaults: () => {
@@ -237,33 +237,33 @@ function statusBackend(parts: BackendParts): StatusBackend {
     },
     buildInfo: () => apiBuildInfo,
     runtimeInfo: () => ({
-      startTimeMs: parts.startTimeMs,
+      startTimeMs: deps.startTimeMs,
       workingDirectory: process.cwd(),
       hostname: hostname(),
-      serverTimeMs: parts.clock.nowMs(),
-      reloadConfigSuccess: parts.reloadSucceeded(),
-      lastConfigTimeMs: parts.lastConfigMs(),
-      corruptionCount: parts.storage().logFiles.damage.length,
+      serverTimeMs: deps.clock.nowMs(),
+      reloadConfigSuccess: deps.reloadSucceeded(),
+      lastConfigTimeMs: deps.lastConfigMs(),
+      corruptionCount: deps.storage().logFiles.damage.length,
       goroutineCount: process.getActiveResourcesInfo().length,
-      maxProcs: parts.storage().workers.count + 1,
+      maxProcs: deps.storage().workers.count + 1,
       memoryLimitBytes: Math.min(settings.memoryBytesMax, Number.MAX_SAFE_INTEGER),
-      gogc: String(parts.loaded().config.gogc),
+      gogc: String(deps.loaded().config.gogc),
       godebug: '',
-      storageRetention: retentionText(parts.loaded().config.storage),
+      storageRetention: retentionText(deps.loaded().config.storage),
     }),
-    tsdb: (limit) => tsdbStatus(parts.storage().holders, limit),
+    tsdb: (limit) => tsdbStatus(deps.storage().holders, limit),
     async blocks() {
-      return (await parts.storage().holders.askAll(operations.blocks, null))
+      return (await deps.storage().holders.askAll(operations.blocks, null))
         .flat()
         .sort((a, b) => Number(a['minTime']) - Number(b['minTime']))
     },
     walReplay() {
-      const { total, done } = parts.replay()
+      const { total, done } = deps.replay()
       return { min: 0, max: total, current: done }
     },
-    externalLabels: () => parts.loaded().config.global.externalLabels,
+    externalLabels: () => deps.loaded().config.global.externalLabels,
     features: () => featureList(settings),
-    metrics: () => parts.metrics.gather(),
+    metrics: () => deps.metrics.gather(),
   }
 }
 

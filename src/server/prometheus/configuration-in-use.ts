@@ -15,7 +15,7 @@ import type { FollowedMonitors } from './monitors.ts'
 /** `effective`: the configuration of the files, with what Kubernetes adds to it. */
 export type Configuration = Readonly<{ files: Loaded; effective: Loaded }>
 
-export type ConfigurationParts = Readonly<{
+export type ConfigurationDependencies = Readonly<{
   /** What the server was started with. */
   loaded: Loaded
   /** Reads the files again. @throws PromhiveError CONFIG_INVALID */
@@ -32,7 +32,7 @@ export type ConfigurationParts = Readonly<{
 }>
 
 export class ConfigurationInUse {
-  readonly #parts: ConfigurationParts
+  readonly #deps: ConfigurationDependencies
   #state: 'waiting' | 'inUse' | 'ended' = 'waiting'
   readonly #begun = Promise.withResolvers<void>()
   /** Resolves when the last change so far has ended. */
@@ -44,9 +44,9 @@ export class ConfigurationInUse {
   readonly #reloadSuccessful
   readonly #reloadTime
 
-  constructor(parts: ConfigurationParts) {
-    const { metrics, loaded } = parts
-    this.#parts = parts
+  constructor(deps: ConfigurationDependencies) {
+    const { metrics, loaded } = deps
+    this.#deps = deps
     this.#now = { files: loaded, effective: loaded }
     this.#reloadSuccessful = metrics.gauge(
       'prometheus_config_last_reload_successful',
@@ -97,7 +97,7 @@ export class ConfigurationInUse {
     const change = async (): Promise<void> => {
       if (this.#state === 'ended') return
       this.#now = this.#withMonitors(this.#now.files)
-      await this.#parts.follow(this.effective)
+      await this.#deps.follow(this.effective)
     }
     this.#monitors = open(this.#now.files, () => this.#afterOthers(change))
   }
@@ -112,7 +112,7 @@ export class ConfigurationInUse {
     let known = checksumOf(this.#now.files)
     return async () => {
       if (checksumOf(this.#now.files) === known) return
-      this.#parts.logger.info({}, 'Configuration file change detected, reloading the configuration.')
+      this.#deps.logger.info({}, 'Configuration file change detected, reloading the configuration.')
       await this.reload().catch(() => {})
       known = checksumOf(this.#now.files)
     }
@@ -125,7 +125,7 @@ export class ConfigurationInUse {
   }
 
   async #apply(loaded: Loaded): Promise<void> {
-    const { apply, clock, logger } = this.#parts
+    const { apply, clock, logger } = this.#deps
     const next = this.#withMonitors(loaded)
     await apply(next, this.#now.files)
     this.#now = next
@@ -137,7 +137,7 @@ export class ConfigurationInUse {
   }
 
   async #reload(): Promise<void> {
-    const { read, file, clock, notifications, logger } = this.#parts
+    const { read, file, clock, notifications, logger } = this.#deps
     if (this.#state !== 'inUse') throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
     const started = clock.monotonicMs()
     noteWork('reload')

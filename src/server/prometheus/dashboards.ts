@@ -8,7 +8,7 @@ import type { DashboardFiles, DashboardLibrary, Jobs } from '../../dashboards/li
 import type { RuleGroupStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import { dashboardFiles } from '../dashboard-files.ts'
 
-export type DashboardParts = Readonly<{
+export type DashboardDependencies = Readonly<{
   /** --web.dashboards; '' if it is not given. */
   directory: string
   /** Dashboards in ConfigMaps; null without --kubernetes.dashboards. */
@@ -31,7 +31,7 @@ export function dashboards({
   ruleGroups,
   labelValues,
   metadata,
-}: DashboardParts): DashboardsBackend {
+}: DashboardDependencies): DashboardsBackend {
   let opened: Promise<DashboardLibrary> | null = null
   const jobs: Jobs = {
     list: () => labelValues('job', []),

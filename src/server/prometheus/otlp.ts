@@ -9,7 +9,7 @@ import { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
 import type { Loaded } from './configuration.ts'
 import type { Settings } from './settings.ts'
 
-export type OtlpParts = Readonly<{
+export type OtlpDependencies = Readonly<{
   settings: Settings
   loaded: () => Loaded
   appender: Appender
@@ -19,13 +19,13 @@ export type OtlpParts = Readonly<{
   logger: Logger
 }>
 
-export function otlpReceiver({ settings, loaded, random, ...parts }: OtlpParts): OtlpReceiver {
+export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependencies): OtlpReceiver {
   const { features, flags } = settings
   const deltas = features.has('otlp-deltatocumulative') ? 'add up' : features.has('otlp-native-delta-ingestion') ? 'keep' : 'refuse'
   let section: Loaded['config']['otlp'] | null = null
   let options: OtlpOptions | null = null
   return new OtlpReceiver({
-    ...parts,
+    ...deps,
     seed: random.below(0x7fffffff),
     options() {
       const { otlp } = loaded().config

@@ -10,7 +10,7 @@ import { expand } from '../../template/expand.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 import { readBelow } from '../assets.ts'
 
-export type ConsoleParts = Readonly<{
+export type ConsoleDependencies = Readonly<{
   templates: string
   libraries: string
   externalUrl: string
@@ -20,29 +20,29 @@ export type ConsoleParts = Readonly<{
   monotonicMs: () => number
 }>
 
-export function consoles(parts: ConsoleParts): ConsolesBackend {
+export function consoles(deps: ConsoleDependencies): ConsolesBackend {
   return {
     // the file may be added or removed while the server runs
     get indexPath() {
-      return existsSync(`${parts.templates}/index.html`) ? '/consoles/index.html' : ''
+      return existsSync(`${deps.templates}/index.html`) ? '/consoles/index.html' : ''
     },
     async expand(path, parameters, { clientIp: clientIP, method, path: requestPath }, signal) {
-      const bytes = readBelow(parts.templates, path)
+      const bytes = readBelow(deps.templates, path)
       if (bytes === null) return null
       const text = new TextDecoder().decode(bytes)
-      const libraries = globSync(`${parts.libraries}/*.lib`)
+      const libraries = globSync(`${deps.libraries}/*.lib`)
         .sort()
         .map((file) => ({ name: file, text: readFileSync(file, 'utf8') }))
       const parsed = parseConsole(`__console_${path}`, text, libraries)
       if (parsed.kind === 'failed') throw new PromhiveError('INTERNAL', parsed.message)
-      const nowMs = parts.nowMs()
-      const url = parseHttpUrl(parts.externalUrl)!
+      const nowMs = deps.nowMs()
+      const url = parseHttpUrl(deps.externalUrl)!
       const expansion = await expand(parsed.template, {
-        env: { nowMs, externalUrl: parts.externalUrl, pathPrefix: url.pathname === '/' ? '' : url.pathname },
-        data: consoleData(new Map(Object.entries(parameters)), path, labelsMap(parts.externalLabels())),
-        monotonicMs: parts.monotonicMs,
+        env: { nowMs, externalUrl: deps.externalUrl, pathPrefix: url.pathname === '/' ? '' : url.pathname },
+        data: consoleData(new Map(Object.entries(parameters)), path, labelsMap(deps.externalLabels())),
+        monotonicMs: deps.monotonicMs,
         answer: async (expr) => {
-          const { labels, values, histograms } = await parts.query(expr, nowMs, signal, {
+          const { labels, values, histograms } = await deps.query(expr, nowMs, signal, {
             httpRequest: { clientIP, method, path: requestPath },
           })
           return templateSamples(labels, values, histograms)

@@ -7,7 +7,7 @@ import { cpuSampleUs, heapSampleBytes, type Profiler, type ThreadProfile } from 
 import type { ActorStatusLine } from '../../../actors/runtime/runtime.ts'
 import type { Frame, PprofProfile, ProfileSample, ValueType } from '../../../protocols/pprof/profile.ts'
 
-export type ProfileParts = Readonly<{
+export type ProfileDependencies = Readonly<{
   profiler: Profiler
   clock: Clock
   /** Name and version of the program, for the comment in profiles. */
@@ -23,7 +23,7 @@ const space = (type: string): ValueType => ({ type, unit: 'bytes' })
 /** V8's name for the time in which a thread does nothing. */
 const idle = '(idle)'
 
-export function profilesBackend({ profiler, clock, version, actors, resources, commandLine }: ProfileParts): ProfilesBackend {
+export function profilesBackend({ profiler, clock, version, actors, resources, commandLine }: ProfileDependencies): ProfilesBackend {
   const profile = (given: Pick<PprofProfile, 'sampleTypes' | 'samples'> & Partial<PprofProfile>): PprofProfile => ({
     defaultType: given.sampleTypes.at(-1)!.type,
     periodType: given.sampleTypes.at(-1)!,

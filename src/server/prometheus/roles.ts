@@ -31,7 +31,7 @@ import { questions, type Channel } from '../../../protocols/bus/control.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import type { Membership, WorkShare } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
-import { Notifier, type NotifierParts } from '../../../actors/notifier/notifier.ts'
+import { Notifier, type NotifierDependencies } from '../../../actors/notifier/notifier.ts'
 import { ActiveQueries } from '../../../actors/query/active-queries.ts'
 import { QueryLog } from '../../../actors/query/query-log.ts'
 import { QueryService } from '../../../actors/query/query-service.ts'
@@ -80,7 +80,7 @@ export type RolePorts = Readonly<{
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries
   /** Takes alerts in this process; null if it has no Alertmanager. */
-  ownAlertmanager: NotifierParts<RelabelRule>['own']
+  ownAlertmanager: NotifierDependencies<RelabelRule>['own']
 }>
 
 /** The node's name on its internal Bus. Nodes of a hive use another Bus among each other. */

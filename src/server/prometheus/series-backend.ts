@@ -160,7 +160,7 @@ export type NodeAdmin = AdminBackend & Readonly<{ snapshot: (skipHead: boolean, 
 export function adminBackend(
   workers: StorageWorkers,
   appender: LogAppender,
-  parts: Readonly<{ disk: Disk; clock: Clock; random: Random; dataDirectory: string }>,
+  deps: Readonly<{ disk: Disk; clock: Clock; random: Random; dataDirectory: string }>,
 ): NodeAdmin {
   /** Snapshots that are being written. They get their final names when they are complete. */
   const unfinished = new Set<string>()
@@ -172,7 +172,7 @@ export function adminBackend(
       await workers.askAll(operations.cleanTombstones, null)
     },
     async snapshot(skipHead: boolean, given?: string) {
-      const { disk, clock, random, dataDirectory } = parts
+      const { disk, clock, random, dataDirectory } = deps
       const time = new Date(clock.nowMs())
         .toISOString()
         .replace(/[-:]/g, '')

@@ -28,7 +28,7 @@ import { nodeSockets } from '../../ports/node/sockets.ts'
 import { nodeWatcher } from '../../ports/node/watcher.ts'
 import { decompressors } from '../storage/decompressors.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'
-import { apiBackend, type BackendParts } from './backend.ts'
+import { apiBackend, type BackendDependencies } from './backend.ts'
 import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
 import { reloadConfiguration, sharedChecksumOf, type Loaded } from './configuration.ts'
@@ -59,7 +59,7 @@ import { questions } from '../../../protocols/bus/control.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { takeOver } from '../storage/takeover.ts'
 
-export type ServerParts = Readonly<{
+export type ServerDependencies = Readonly<{
   loaded: Loaded
   /** The storage, which may still be opening. The server closes it. */
   opening: OpeningStorage
@@ -89,7 +89,7 @@ type Opened = Readonly<{
 export class Server {
   readonly #settings: Settings
   readonly #logger: Logger
-  readonly #parts: ServerParts
+  readonly #deps: ServerDependencies
   readonly #clock: Clock = nodeClock()
   readonly #disk = nodeDisk()
   readonly #random = nodeRandom()
@@ -112,17 +112,17 @@ export class Server {
   #otlp: OtlpReceiver | null = null
   #timers: Timer[] = []
 
-  constructor(settings: Settings, logger: Logger, parts: ServerParts) {
+  constructor(settings: Settings, logger: Logger, deps: ServerDependencies) {
     this.#settings = settings
     this.#logger = logger
-    this.#parts = parts
+    this.#deps = deps
     const [clock, metrics] = [this.#clock, this.#metrics]
     this.#watch = new LoopWatch(logger)
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
-    const parse = ruleFileParser(parts.compute, settings.promql)
+    const parse = ruleFileParser(deps.compute, settings.promql)
     this.#configuration = new ConfigurationInUse({
-      loaded: parts.loaded,
+      loaded: deps.loaded,
       read: (before) => reloadConfiguration(settings, before, parse),
       apply: (now, before) => this.#apply(now, before),
       follow: (effective) => opened(this.#opened).roles.follow(effective),
@@ -147,23 +147,23 @@ export class Server {
     this.#notifications.add(notices.starting)
     if (this.#settings.flags['web.enable-otlp-receiver']) {
       const { otlpReceiver } = await import('./otlp.ts')
-      this.#otlp = otlpReceiver({ ...this.#backendParts(), logger: logger.child({ component: 'web' }) })
+      this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
-    this.#api = await startApi(apiOptions(this.#settings, this.#random), apiBackend(this.#backendParts()), {
+    this.#api = await startApi(apiOptions(this.#settings, this.#random), apiBackend(this.#backendDependencies()), {
       clock: this.#clock,
       logger: logger.child({ component: 'web' }),
       tracer: this.#tracing,
       metrics: this.#metrics,
       connections: listenerMetrics(this.#metrics),
       notifications: this.#notifications,
-      ...(this.#parts.member !== null && { peers: this.#parts.member.storage.endpoint(this.#settings.routePrefix) }),
+      ...(this.#deps.member !== null && { peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix) }),
     })
   }
 
   /** Waits for the storage, then starts all other parts. */
   async start(): Promise<void> {
     const { flags, dataDirectory, features } = this.#settings
-    const { alertmanager, opening, loaded } = this.#parts
+    const { alertmanager, opening, loaded } = this.#deps
     await alertmanager?.start(this.#notifications)
     const storage = await opening.storage
     const { roles } = (this.#opened = await this.#open(storage))
@@ -193,7 +193,7 @@ export class Server {
       },
       'Server is ready: main thread runs web, scraping, rules and notifier; storage workers run shards and queries',
     )
-    if (this.#parts.member !== null) {
+    if (this.#deps.member !== null) {
       void roles.learnPauses()
       // a node that was cut off for a while has missed orders
       this.#every(learnPausesEveryMs, () => roles.learnPauses())
@@ -207,7 +207,7 @@ export class Server {
   async #open(storage: Storage): Promise<Opened> {
     const { isAgent, hasHistory, dataDirectory } = this.#settings
     const logger = this.#logger
-    const { member, alertmanager, loaded, compute } = this.#parts
+    const { member, alertmanager, loaded, compute } = this.#deps
     const [disk, clock, metrics, random] = [this.#disk, this.#clock, this.#metrics, this.#random]
     // data of a Prometheus must be imported before newer samples are appended
     const taken = isAgent
@@ -272,7 +272,7 @@ export class Server {
 
   async stop(): Promise<void> {
     if (this.#state === 'stopping') return
-    const { member, alertmanager, opening } = this.#parts
+    const { member, alertmanager, opening } = this.#deps
     if (this.#state === 'ready') await member?.leave()
     this.#state = 'stopping'
     this.#notifications.add(notices.stopping)
@@ -296,7 +296,7 @@ export class Server {
   /** Applies a configuration to all parts. Unsupported sections were rejected before. */
   async #apply({ files, effective }: Configuration, before: Loaded): Promise<void> {
     const { storage, roles, history } = opened(this.#opened)
-    const { member, setLogLevel } = this.#parts
+    const { member, setLogLevel } = this.#deps
     await roles.apply(effective)
     await history?.identify(effective.config.global.externalLabels)
     await this.#tracing.apply(effective.config.tracing)
@@ -352,9 +352,9 @@ export class Server {
   }
 
   /** The embedded Alertmanager for users of this server. Null if the Alertmanager has users of its own. */
-  #shownAlertmanager(): BackendParts['alertmanager'] {
+  #shownAlertmanager(): BackendDependencies['alertmanager'] {
     const { flags } = this.#settings
-    const own = this.#parts.alertmanager
+    const own = this.#deps.alertmanager
     return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']) ? own.read : null
   }
 
@@ -363,10 +363,10 @@ export class Server {
     return history?.overview((await everyone?.ask(questions.historyWork, null)) ?? []) ?? null
   }
 
-  #backendParts(): BackendParts {
-    const { member, profiler, opening, onQuit } = this.#parts
+  #backendDependencies(): BackendDependencies {
+    const { member, profiler, opening, onQuit } = this.#deps
     const configuration = this.#configuration
-    const ask: BackendParts['ask'] = async (channel, question) => {
+    const ask: BackendDependencies['ask'] = async (channel, question) => {
       const { everyone, roles } = opened(this.#opened)
       return (everyone ?? roles.control).ask(channel, question)
     }
@@ -417,7 +417,7 @@ export class Server {
   }
 }
 
-function opened(parts: Opened | null): Opened {
-  if (parts === null) throw new PromhiveError('UNAVAILABLE', 'the server is starting')
-  return parts
+function opened(deps: Opened | null): Opened {
+  if (deps === null) throw new PromhiveError('UNAVAILABLE', 'the server is starting')
+  return deps
 }

@@ -264,7 +264,7 @@ export class HiveWorld {
       connection.close()
     }
     const wired = this.#mistake.connection(machine.connection(connection), name)
-    const parts = { ...wired, disk: this.#mistake.disk(disk), clock, random, logger, http }
+    const deps = { ...wired, disk: this.#mistake.disk(disk), clock, random, logger, http }
     const { shards, chunkRangeMs, retentionMs = 0, snapshotEveryMs, openHistory } = this.#options
     const membership = await NodeMembership.open(
       {
@@ -278,14 +278,14 @@ export class HiveWorld {
         copies: 2,
         workSlots: 64,
       },
-      parts,
+      deps,
     )
     this.#hive ??= membership.table.hive
     if (this.#added.has(name) && membership.table.hive !== this.#hive) {
       void this.#undoFounding(name)
       throw new Error('simulated: the node is stopped')
     }
-    const member = new MemberStorage({ ...parts, membership, dataDirectory: '/data' })
+    const member = new MemberStorage({ ...deps, membership, dataDirectory: '/data' })
     unserve = this.network.serve(name, ({ headers, body }) =>
       machine.arrive(
         new Promise((resolve) => machine.pass(() => resolve(member.answer(headers[peerSecretHeader] ?? '', body!, new Cancel())))),
@@ -304,14 +304,13 @@ export class HiveWorld {
           shards: membership.table.rows.length,
         },
         {
-          disk: parts.disk,
+          disk: deps.disk,
           clock,
           random,
           compute: simulatedCompute(1, quickCopy),
           logger,
           hive: member,
-          workerProgram: (port, setup) =>
-            startWorker(port, setup as Parameters<typeof startWorker>[1], { disk: parts.disk, clock, random }),
+          workerProgram: (port, setup) => startWorker(port, setup as Parameters<typeof startWorker>[1], { disk: deps.disk, clock, random }),
         },
       ),
       clock,
@@ -319,7 +318,7 @@ export class HiveWorld {
     const history = await openHistory?.({ machine, logger, storage, member, membership })
     const { settings, loaded } = this.#options.configuration ?? nodeConfiguration(this.#options.isSending ?? false)
     const roles = new Roles(settings, storage, loaded, {
-      ...parts,
+      ...deps,
       hostname: name,
       hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, sent: (one) => wired.sent(one) },
       metrics: new MetricsRegistry(),

@@ -9,7 +9,7 @@ import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { HeadState } from '../../../actors/storage-shard/shared/worker-protocol.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 
-export type EndedHeadsParts = Readonly<{
+export type EndedHeadsDependencies = Readonly<{
   options: Readonly<{ dataDirectory: string; chunkRangeMs: number }>
   disk: Disk
   clock: Pick<Clock, 'nowMs'>
@@ -24,17 +24,17 @@ const place = 'promhive/ended'
 const behindPart = 7 / 12
 
 export class EndedHeads {
-  readonly #parts: EndedHeadsParts
+  readonly #deps: EndedHeadsDependencies
   /** Time of the newest sample of each shard at the last call: a shard that still receives old samples has not ended. */
   #before: ReadonlyMap<number, number> = new Map()
 
-  constructor(parts: EndedHeadsParts) {
-    this.#parts = parts
+  constructor(deps: EndedHeadsDependencies) {
+    this.#deps = deps
   }
 
   /** Writes the heads that have ended, unless their blocks exist, and removes the blocks of others. */
   async write(heads: readonly HeadState[]): Promise<WrittenHeads> {
-    const { options, disk, clock, workers } = this.#parts
+    const { options, disk, clock, workers } = this.#deps
     // one sample with a time in the future must not make all other shards look old
     const newestMs = Math.min(clock.nowMs(), largest(heads.map((head) => head.newestMs)))
     const settledMs = newestMs - options.chunkRangeMs * behindPart

@@ -1,5 +1,5 @@
 // The functions of a hive that a node's storage needs.
-import type { HiveRemoteWriteParts } from '../../../actors/hive/remote-write.ts'
+import type { HiveRemoteWriteDependencies } from '../../../actors/hive/remote-write.ts'
 import type { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
 import type { RemoteWrite } from '../../../actors/remote-write/manager.ts'
 import type { LogAppender, RecordLog } from '../../../actors/storage-shard/main/appender.ts'
@@ -32,8 +32,8 @@ export interface HivePart extends OtherCopies {
   /** Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series. @param hasEnded whether the last run ended cleanly. */
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders
   /** Starts remote write of the hive's samples, which the nodes share. */
-  remoteWrite(workers: StorageWorkers, parts: RemoteWriteOfHive): Pick<RemoteWrite, 'apply' | 'stop'>
+  remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): Pick<RemoteWrite, 'apply' | 'stop'>
   stop(): void
 }
 
-export type RemoteWriteOfHive = Pick<HiveRemoteWriteParts, 'remoteWrite' | 'allMetadata'>
+export type RemoteWriteOfHive = Pick<HiveRemoteWriteDependencies, 'remoteWrite' | 'allMetadata'>

@@ -29,7 +29,7 @@ export interface Shipping {
   readonly noticeMs: number
 }
 
-export type MaintenanceParts = Readonly<{
+export type MaintenanceDependencies = Readonly<{
   options: Pick<StorageOptions, 'dataDirectory' | 'chunkRangeMs' | 'wholeBlocksDirectory'>
   disk: Disk
   clock: Clock
@@ -41,7 +41,7 @@ export type MaintenanceParts = Readonly<{
 }>
 
 export class Maintenance {
-  readonly #parts: MaintenanceParts
+  readonly #deps: MaintenanceDependencies
   readonly #leaving: LeavingBlocks
   readonly #ended: EndedHeads
   readonly #jumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
@@ -53,19 +53,19 @@ export class Maintenance {
   /** How often stale series were written to separate blocks. */
   staleSeriesCompactions = 0
 
-  constructor(parts: MaintenanceParts) {
-    this.#parts = parts
-    this.#leaving = new LeavingBlocks(parts.clock)
-    this.#ended = new EndedHeads(parts)
+  constructor(deps: MaintenanceDependencies) {
+    this.#deps = deps
+    this.#leaving = new LeavingBlocks(deps.clock)
+    this.#ended = new EndedHeads(deps)
     this.#jumps = {
-      retention: new ClockJump(parts.clock, trustAfterMs.retention),
-      uploads: new ClockJump(parts.clock, trustAfterMs.uploads),
+      retention: new ClockJump(deps.clock, trustAfterMs.retention),
+      uploads: new ClockJump(deps.clock, trustAfterMs.uploads),
     }
   }
 
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
   leavingUntilMs({ blocks: { retentionMs } }: StorageSettings): number {
-    const { clock, hive } = this.#parts
+    const { clock, hive } = this.#deps
     // other nodes may have shorter blocks, which are removed earlier
     const byTimeMs = retentionMs > 0 ? clock.nowMs() - retentionMs + 2 * noticeMsMin : -Infinity
     const wantedMs = Math.max(this.#leaving.untilMs, byTimeMs, hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity)
@@ -73,7 +73,7 @@ export class Maintenance {
   }
 
   async run(settings: StorageSettings): Promise<void> {
-    const { workers, options } = this.#parts
+    const { workers, options } = this.#deps
     const answers = await workers.askAll(operations.maintain, null)
     const uploadedUntilMs = this.shipping?.uploadedUntilMs() ?? null
     const removed = await this.#retain(settings, answers, uploadedUntilMs)
@@ -91,7 +91,7 @@ export class Maintenance {
     removed: ReadonlySet<string>,
     uploadedUntilMs: number | null,
   ): Promise<void> {
-    const { workers, disk, options } = this.#parts
+    const { workers, disk, options } = this.#deps
     const written = await this.#ended.write(answers.flatMap(({ heads }) => heads))
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
     const listed = written.ended === 0 ? answers : await workers.askAll(operations.maintain, null)
@@ -118,7 +118,7 @@ export class Maintenance {
     answers: readonly MaintainAnswer[],
     uploadedUntilMs: number | null,
   ): Promise<ReadonlySet<string>> {
-    const { disk, clock, logger, workers, logFiles, hive, options } = this.#parts
+    const { disk, clock, logger, workers, logFiles, hive, options } = this.#deps
     const totalBytes = retentionPercentage > 0 ? disk.space(options.dataDirectory).totalBytes : 0
     const maxBytes = retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, totalBytes) : bytes
     const headBytes = logFiles.size().bytes + answers.reduce((sum, answer) => sum + answer.headBytes, 0)
@@ -139,11 +139,11 @@ export class Maintenance {
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {
-    if (plan.missing.length + plan.obsolete.length > 0) await this.#parts.workers.ask(0, operations.writeWholeBlocks, { directory, plan })
+    if (plan.missing.length + plan.obsolete.length > 0) await this.#deps.workers.ask(0, operations.writeWholeBlocks, { directory, plan })
   }
 
   async #cutStaleSeries({ staleSeriesCompactionThreshold: threshold }: StorageSettings, answers: readonly MaintainAnswer[]): Promise<void> {
-    const { appender, hive } = this.#parts
+    const { appender, hive } = this.#deps
     const stale = answers.reduce((sum, answer) => sum + answer.staleSeries, 0)
     const series = answers.reduce((sum, answer) => sum + answer.series, 0)
     // if a window is about to be written to blocks, its stale series are included

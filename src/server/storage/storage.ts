@@ -28,7 +28,7 @@ import { recoverSnapshots } from './snapshot-recovery.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { storageWorker } from './storage-worker.ts'
 
-export type StorageParts = Readonly<{
+export type StorageDependencies = Readonly<{
   disk: Disk
   clock: Clock
   random: Random
@@ -98,8 +98,8 @@ const outstandingBytesMax = 256 << 20
 const sliceMs = 8
 const residentBytesMax = 256 << 20
 
-export async function openStorage(options: StorageOptions, parts: StorageParts): Promise<Storage> {
-  const { disk, clock, hive } = parts
+export async function openStorage(options: StorageOptions, deps: StorageDependencies): Promise<Storage> {
+  const { disk, clock, hive } = deps
   const { dataDirectory } = options
   const own = `${dataDirectory}/promhive`
   const startedMs = clock.monotonicMs()
@@ -107,19 +107,19 @@ export async function openStorage(options: StorageOptions, parts: StorageParts):
   const lock = options.lockFile ? disk.lock(`${dataDirectory}/lock`) : null
   let started: StorageWorkers | null = null
   try {
-    const { layout, damaged } = beginLayout(options, parts)
+    const { layout, damaged } = beginLayout(options, deps)
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
-    const ownLog = hive === undefined ? openOwnLog(options, parts, logMetrics) : null
+    const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
     ownLog?.catch(() => {}) // awaited below
     await lock?.settled // the changes so far are only in promhive/, which other programs don't use
     // before workers start, because a worker that restarts later must not delete files that another one is writing
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
     const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter((id) => setAsideNames(disk, dataDirectory, id).length > 0)
-    if (setAside.length > 0) await recoverSnapshots(options, setAside, { disk, clock, logger: parts.logger, log: await ownLog })
+    if (setAside.length > 0) await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog })
     let appender: LogAppender | null = null
-    const workers = (started = newWorkers(options, parts, layout, {
+    const workers = (started = newWorkers(options, deps, layout, {
       onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
       onApplied: (shard, offset, refusals, publisher) =>
         hive === undefined ? appender?.applied(shard, offset, refusals) : hive.applied(shard, offset, refusals, publisher),
@@ -132,13 +132,13 @@ export async function openStorage(options: StorageOptions, parts: StorageParts):
     const log = embedded ?? (await hive!.openLog())
     const kept = embedded === null ? null : new KeptLog(embedded, layout.shards, options.holdLog ?? false)
     opening.resolve(kept ?? log)
-    parts.onRecovering?.()
+    deps.onRecovering?.()
     await recovered
-    const opened = (appender = newAppender(options, parts, log, workers, layout.shards))
+    const opened = (appender = newAppender(options, deps, log, workers, layout.shards))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     const openedMs = clock.monotonicMs() - startedMs
-    const maintenance = new Maintenance({ options, disk, clock, logger: parts.logger, workers, appender: opened, logFiles, hive })
+    const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
     return {
       logFiles,
       logMetrics,
@@ -188,7 +188,10 @@ export async function openStorage(options: StorageOptions, parts: StorageParts):
 }
 
 /** Reads the layout, and notes that a run has begun: it says `clean` again when the storage is closed in order. */
-function beginLayout({ dataDirectory, shards }: StorageOptions, { disk, logger, hive }: StorageParts): ReturnType<typeof openLayout> {
+function beginLayout(
+  { dataDirectory, shards }: StorageOptions,
+  { disk, logger, hive }: StorageDependencies,
+): ReturnType<typeof openLayout> {
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
   const found = openLayout(disk, own, shards, logger)
@@ -211,19 +214,19 @@ function beginLayout({ dataDirectory, shards }: StorageOptions, { disk, logger, 
 
 function newWorkers(
   options: StorageOptions,
-  parts: StorageParts,
+  deps: StorageDependencies,
   layout: Layout,
   heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied'>,
 ): StorageWorkers {
-  const { compute, clock, random, logger, hive } = parts
+  const { compute, clock, random, logger, hive } = deps
   return new StorageWorkers({
     compute,
-    entry: parts.workerProgram === undefined ? storageWorker : { ...storageWorker, inline: parts.workerProgram },
+    entry: deps.workerProgram === undefined ? storageWorker : { ...storageWorker, inline: deps.workerProgram },
     clock,
     random,
     logDirectory: `${options.dataDirectory}/promhive/log`,
     logger,
-    replay: parts.replay ?? { total: 0, done: 0 },
+    replay: deps.replay ?? { total: 0, done: 0 },
     workers: Math.min(options.workers, layout.shards),
     setup: {
       dataDirectory: options.dataDirectory,
@@ -248,7 +251,7 @@ function newWorkers(
 
 function newAppender(
   options: StorageOptions,
-  { clock, hive }: StorageParts,
+  { clock, hive }: StorageDependencies,
   log: RecordLog,
   workers: StorageWorkers,
   shards: number,
@@ -288,7 +291,7 @@ const noFiles: LogFiles = {
 
 async function openOwnLog(
   { dataDirectory, walSegmentBytes: segmentBytes, walCompression: compression = 'none' }: StorageOptions,
-  { disk, clock, logger }: StorageParts,
+  { disk, clock, logger }: StorageDependencies,
   metrics: LogMetrics,
 ): Promise<EmbeddedLog> {
   const directory = `${dataDirectory}/promhive/log`

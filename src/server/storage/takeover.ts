@@ -25,7 +25,7 @@ import { takeoverVersion } from './newer-formats.ts'
 
 /** During the takeover, this module decides how late samples may be. */
 export type TakeoverAppender = Appender & { outOfOrderWindowMs: number }
-export type TakeoverParts = Readonly<{
+export type TakeoverDependencies = Readonly<{
   disk: Disk
   appender: TakeoverAppender
   decompress: Decompressors
@@ -49,8 +49,8 @@ const sliceMsMin = 60_000
  * Takes over the head of a Prometheus, unless this has been done before. Returns null if there is nothing to do. After a crash, the next start repeats the takeover, and
  * samples that are there already are refused as duplicates. Rejects if the storage does.
  */
-export async function takeOver(dataDirectory: string, parts: TakeoverParts): Promise<Takeover | null> {
-  const { disk, appender, decompress, logger, chunkRangeMs } = parts
+export async function takeOver(dataDirectory: string, deps: TakeoverDependencies): Promise<Takeover | null> {
+  const { disk, appender, decompress, logger, chunkRangeMs } = deps
   if (!hasHead(disk, dataDirectory)) return null
   const head = headState(disk, dataDirectory)
   const record = readRecord(disk, recordPath(dataDirectory))

@@ -1,5 +1,5 @@
 import { openReceivers } from '../../../src/alerting/receivers/open.ts'
-import type { ReceiverParts } from '../../../src/alerting/receivers/parts.ts'
+import type { ReceiverDependencies } from '../../../src/alerting/receivers/dependencies.ts'
 import { openTemplates } from '../../../src/alerting/templates/templates.ts'
 import type { Receiver } from '../../../src/alerting/notification.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -18,7 +18,11 @@ const file = struct('config.plain', {
 })
 
 /** The integrations of a receiver, from its part of a configuration. */
-export function receiversOf(receiver: object, global: object, parts: Omit<ReceiverParts, 'templates' | 'logger'>): readonly Receiver[] {
+export function receiversOf(
+  receiver: object,
+  global: object,
+  parts: Omit<ReceiverDependencies, 'templates' | 'logger'>,
+): readonly Receiver[] {
   const tree = parseYaml(JSON.stringify({ global, receiver: { name: 'team.a', ...receiver } }), 'alertmanager.yml')
   const reader = new Reader(tree, { file: 'alertmanager.yml' })
   const value = file.read(tree.root, reader, '')!

@@ -5,7 +5,7 @@ import { jsonObject } from '../answer.ts'
 import { hook, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { byteCount, bytes } from '../size-limit.ts'
 
 const section = struct(
@@ -31,12 +31,12 @@ type DingTalkOptions = ValueOf<typeof section>
 export const dingtalk: Integration<DingTalkOptions> = { section, open }
 
 /** @see https://open.dingtalk.com/document/robots/custom-robot-access */
-function open(options: DingTalkOptions, parts: IntegrationParts): Send {
+function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
   return async ({ texts, signal }) => {
-    const url = new URL(hook(options, parts))
-    const secret = secretOf(options.secret, options.secret_file, parts.files, 'secret_file')
+    const url = new URL(hook(options, deps))
+    const secret = secretOf(options.secret, options.secret_file, deps.files, 'secret_file')
     if (secret !== '') {
-      const timestamp = String(Math.floor(parts.clock.nowMs()))
+      const timestamp = String(Math.floor(deps.clock.nowMs()))
       const signature = hmacSha256(secret, `${timestamp}\n${secret}`)
       url.searchParams.set('timestamp', timestamp)
       url.searchParams.set('sign', btoa(Array.from(signature, (byte) => String.fromCharCode(byte)).join('')))
@@ -49,7 +49,7 @@ function open(options: DingTalkOptions, parts: IntegrationParts): Send {
     const named = [...people.atMobiles, ...people.atUserIds].map((one) => ` @${one}`).join('')
     const markdown = { title: texts.title(options.title), text: texts.say(options.message, bytes(19_000 - byteCount(named))) + named }
     const answer = await post(
-      parts.client,
+      deps.client,
       { url: url.href, json: { msgtype: 'markdown', markdown, at: { ...people, isAtAll: options.at_all } } },
       signal,
     )

@@ -3,7 +3,7 @@ import { field, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { filled, hook, post, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 
 const section = struct(
@@ -22,7 +22,7 @@ type DiscordOptions = ValueOf<typeof section>
 
 export const discord: Integration<DiscordOptions> = { section, open }
 
-function open(options: DiscordOptions, parts: IntegrationParts): Send {
+function open(options: DiscordOptions, deps: IntegrationDependencies): Send {
   return async ({ notification, texts, signal }) => {
     const json = {
       content: texts.say(options.content, characters(2000)),
@@ -35,6 +35,6 @@ function open(options: DiscordOptions, parts: IntegrationParts): Send {
       ],
       ...filled({ username: options.username, avatar_url: options.avatar_url }),
     }
-    await post(parts.client, { url: hook(options, parts), json }, signal)
+    await post(deps.client, { url: hook(options, deps), json }, signal)
   }
 }

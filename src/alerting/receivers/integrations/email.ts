@@ -10,7 +10,7 @@ import { groupHash, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, hostPort, secretOrFile, templated } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 
 const threading = struct('email.ThreadingConfig', { enabled: field(bool()), thread_by_date: field(text()) })
 
@@ -88,7 +88,7 @@ function inherit(entry: EmailOptions, global: ReceiverGlobals, report: Report): 
 }
 
 /** Connection settings for the mail server. Passwords are read from their files each time. */
-function mailServer(options: EmailOptions, { files }: IntegrationParts): MailServer {
+function mailServer(options: EmailOptions, { files }: IntegrationDependencies): MailServer {
   const at = options.smarthost.lastIndexOf(':')
   const port = options.smarthost.slice(at + 1)
   return {
@@ -121,7 +121,7 @@ function threadHeaders({ threading }: EmailOptions, notification: Notification):
   ]
 }
 
-function open(options: EmailOptions, parts: IntegrationParts): Send {
+function open(options: EmailOptions, deps: IntegrationDependencies): Send {
   const written = { Subject: '{{ template "email.default.subject" . }}', To: options.to, From: options.from, ...options.headers }
   return async ({ notification, texts, signal, logger }) => {
     const headers = Object.entries(written).map(([name, value]): [string, string] => [
@@ -133,12 +133,12 @@ function open(options: EmailOptions, parts: IntegrationParts): Send {
       from: texts.fill(options.from),
       to: texts.fill(options.to),
       headers: [...headers, ...threadHeaders(options, notification)],
-      sentAtMs: parts.clock.nowMs(),
+      sentAtMs: deps.clock.nowMs(),
       text: texts.say(options.text),
       html: texts.html(options.html),
     }
     try {
-      const { refused } = await parts.mail.send(mail, mailServer(options, parts), signal)
+      const { refused } = await deps.mail.send(mail, mailServer(options, deps), signal)
       // the other recipients have the mail, and a retry would send it to them again
       if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
     } catch (thrown) {

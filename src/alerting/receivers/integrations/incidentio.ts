@@ -3,7 +3,7 @@ import { always, field, filePath, goDuration, map, struct, text, uint, type Valu
 import { jsonObject } from '../answer.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { byteCount, mostThatFit } from '../size-limit.ts'
 import { Texts } from '../texts.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
@@ -52,7 +52,7 @@ function incidentDetails(_: number, body: string): string {
     .join(': ')
 }
 
-function open(options: IncidentIoOptions, { client, files, logger, templates }: IntegrationParts): Send {
+function open(options: IncidentIoOptions, { client, files, logger, templates }: IntegrationDependencies): Send {
   return async ({ notification, signal }) => {
     const { told, cut } = firstAlerts(notification, options.max_alerts)
     const texts = new Texts(told, templates, logger)

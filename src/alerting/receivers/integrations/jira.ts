@@ -20,7 +20,7 @@ import { groupHash, post, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
-import type { Attempt, Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
 import { addParagraph, characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
@@ -133,7 +133,7 @@ function issueFields(options: JiraOptions, texts: Texts, project: string, label:
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
 }
 
-function open(options: JiraOptions, { client }: IntegrationParts): Send {
+function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
   const base = options.api_url.replace(/\/+$/, '')
   const isCloud = options.api_type === 'cloud' || (options.api_type === 'auto' && new URL(options.api_url).host.endsWith('atlassian.net'))
   const searchUrl = isCloud ? `${base}/search/jql`.replace('/rest/api/2/', '/rest/api/3/') : `${base}/search`

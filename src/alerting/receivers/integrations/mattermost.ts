@@ -4,7 +4,7 @@ import { filled, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
 import { need, orPair, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
@@ -115,7 +115,7 @@ function mattermostPriority(options: NonNullable<MattermostOptions['priority']>,
   })
 }
 
-function open(options: MattermostOptions, { client, files }: IntegrationParts): Send {
+function open(options: MattermostOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ texts, signal }) => {
     const url = secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
     if (url === '') throw new SendFailure('webhook url missing', false, 'configError')

@@ -3,7 +3,7 @@ import { struct, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { hook } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams } from '../teams-message.ts'
 
 const section = struct(
@@ -20,7 +20,7 @@ type MsTeamsOptions = ValueOf<typeof section>
 
 export const msteams: Integration<MsTeamsOptions> = { section, open }
 
-function open(options: MsTeamsOptions, parts: IntegrationParts): Send {
+function open(options: MsTeamsOptions, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, texts } = attempt
     const card = (text: string): object => ({
@@ -31,6 +31,6 @@ function open(options: MsTeamsOptions, parts: IntegrationParts): Send {
       text,
       themeColor: statusOf(notification.alerts) === 'firing' ? '8C1A1A' : '2DC72D',
     })
-    await sendToTeams(parts.client, hook(options, parts), options.text, card, attempt)
+    await sendToTeams(deps.client, hook(options, deps), options.text, card, attempt)
   }
 }

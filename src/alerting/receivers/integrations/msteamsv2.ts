@@ -4,7 +4,7 @@ import { statusOf } from '../../templates/data.ts'
 import { hook } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams } from '../teams-message.ts'
 
 const section = struct(
@@ -22,7 +22,7 @@ function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTe
   return own !== null && shared !== null && own.proxy_url === '' ? { http_config: { ...own, proxy_url: shared.proxy_url } } : {}
 }
 
-function open(options: MsTeamsV2Options, parts: IntegrationParts): Send {
+function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, texts } = attempt
     const color = statusOf(notification.alerts) === 'firing' ? 'Attention' : 'Good'
@@ -40,6 +40,6 @@ function open(options: MsTeamsV2Options, parts: IntegrationParts): Send {
       type: 'message',
       attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content: card(text) }],
     })
-    await sendToTeams(parts.client, hook(options, parts), options.text, message, attempt)
+    await sendToTeams(deps.client, hook(options, deps), options.text, message, attempt)
   }
 }

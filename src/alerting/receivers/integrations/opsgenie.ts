@@ -5,7 +5,7 @@ import { statusOf } from '../../templates/data.ts'
 import { filled, groupHash, post, secretOf, truncate } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
@@ -72,7 +72,7 @@ function opsgenieResponders(options: OpsGenieOptions, texts: Texts): Record<stri
   })
 }
 
-function open(options: OpsGenieOptions, { client, files }: IntegrationParts): Send {
+function open(options: OpsGenieOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, signal }) => {
     const alias = groupHash(notification)
     const key = texts.fill(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()

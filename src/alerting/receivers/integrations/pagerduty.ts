@@ -6,7 +6,7 @@ import { filled, groupHash, jsonText, post, secretOf, truncate } from '../exchan
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
 import { byteCount, moreAlerts, mostThatFit } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
@@ -74,13 +74,13 @@ function pagerdutyDetails(status: number, body: string): string {
 }
 
 /** A service key means the first API, a routing key the second. */
-function open(options: PagerDutyOptions, parts: IntegrationParts): Send {
+function open(options: PagerDutyOptions, deps: IntegrationDependencies): Send {
   const isV1 = !options.service_key.isEmpty || options.service_key_file !== ''
   const message = isV1 ? pagerdutyMessageV1 : pagerdutyMessageV2
   return async ({ notification, texts, signal }) => {
     const event = statusOf(notification.alerts) === 'resolved' ? 'resolve' : 'trigger'
     const hash = groupHash(notification)
-    const make = (details: Record<string, unknown>): string => jsonText(message(options, parts, texts, event, hash, details))
+    const make = (details: Record<string, unknown>): string => jsonText(message(options, deps, texts, event, hash, details))
     const detailsOf = (from: Texts) => fillStructure(options.details, from) as Record<string, unknown>
     const fits = (json: string): boolean => byteCount(json) <= pagerdutyBytesMax
     let body = make(detailsOf(texts))
@@ -91,13 +91,13 @@ function open(options: PagerDutyOptions, parts: IntegrationParts): Send {
       body = listed > 0 ? listing(listed) : make(tooLarge)
     }
     const judgement = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
-    await post(parts.client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, judgement)
+    await post(deps.client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, judgement)
   }
 }
 
 type PagerDutyMessage = (
   options: PagerDutyOptions,
-  parts: IntegrationParts,
+  deps: IntegrationDependencies,
   texts: Texts,
   event: string,
   hash: string,

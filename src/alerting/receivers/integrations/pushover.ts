@@ -3,7 +3,7 @@ import { bool, field, goDuration, struct, text, type ValueOf } from '../../../sc
 import { escapeQuery } from '../../../template/escape-text.ts'
 import { post, secretOf, truncate } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 
 const section = struct(
@@ -37,7 +37,7 @@ type PushoverOptions = ValueOf<typeof section>
 
 export const pushover: Integration<PushoverOptions> = { section, open }
 
-function open(options: PushoverOptions, { client, files }: IntegrationParts): Send {
+function open(options: PushoverOptions, { client, files }: IntegrationDependencies): Send {
   const seconds = (ms: number): string => String(Math.trunc(ms / 1000))
   return async ({ texts, signal }) => {
     const message = texts.fit(options.message, characters(1024), options.html ? 'html' : 'text').text.trim()

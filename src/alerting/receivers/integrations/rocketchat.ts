@@ -5,7 +5,7 @@ import { filled, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 
 // In Alertmanager, the fields of these two structs have no YAML names, so the keys are the Go names in lower case
@@ -72,7 +72,7 @@ const titleMax = 1024
 /** The default of a server's Message_MaxAllowedSize. */
 const messageMax = 5000
 
-function open(options: RocketchatOptions, { client, files }: IntegrationParts): Send {
+function open(options: RocketchatOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ texts, signal }) => {
     const channel = texts.fill(options.channel)
     const attachment = filled({

@@ -7,7 +7,7 @@ import { accept, askedWaitMs, bearer, exchange, filled, secretOf, truncate } fro
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { bytes, characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
@@ -166,7 +166,7 @@ function slackAttachment(options: SlackOptions, texts: Texts): Record<string, un
 /**
  * If the notification log has the group's first message, `update_message` edits that message, and `post_updates_to_thread` posts updates to its thread.
  */
-function open(options: SlackOptions, { client, files }: IntegrationParts): Send {
+function open(options: SlackOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, signal }) => {
     const message = {
       ...filled({

@@ -9,7 +9,7 @@ import { escapeQuery } from '../../../template/escape-text.ts'
 import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { byteCount, bytes } from '../size-limit.ts'
 
 const section = struct(
@@ -70,7 +70,7 @@ function subjectOf(text: string): string {
   return line.length < 100 ? line.join('') : `${line.slice(0, 96).join('')}...`
 }
 
-function open(options: SnsOptions, { client, clock, files, environment }: IntegrationParts): Send {
+function open(options: SnsOptions, { client, clock, files, environment }: IntegrationDependencies): Send {
   const account = new AwsAccount(toSigV4Options(options.sigv4), { clock, disk: files, environment })
 
   return async ({ notification, texts, signal }) => {

@@ -5,7 +5,7 @@ import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { byteCount, characters, type SizeLimit } from '../size-limit.ts'
 
 const section = struct(
@@ -54,7 +54,7 @@ const markupBytesMax = 32_768
 const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (byteCount(html) > markupBytesMax ? Infinity : shownLength(html)) }
 
 /** Nearly all errors of Telegram are temporary, so they are retried. */
-function open(options: TelegramOptions, { client, files }: IntegrationParts): Send {
+function open(options: TelegramOptions, { client, files }: IntegrationDependencies): Send {
   const isHtml = options.parse_mode === 'HTML'
   return async ({ texts, signal }) => {
     const { text, shortened } = texts.fit(options.message, isHtml ? htmlLimit : characters(lengthMax), isHtml ? 'html' : 'text')

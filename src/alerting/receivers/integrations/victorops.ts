@@ -6,7 +6,7 @@ import { groupHash, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 
 const victoropsFixed = [
@@ -56,7 +56,7 @@ function inherit(entry: VictorOpsOptions, global: ReceiverGlobals, report: Repor
   return { api_url, ...key }
 }
 
-function open(options: VictorOpsOptions, { client, files }: IntegrationParts): Send {
+function open(options: VictorOpsOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, signal }) => {
     const key = secretOf(options.api_key, options.api_key_file, files, 'api_key_file')
     const url = `${options.api_url}${encodeURI(`${key}/${texts.fill(options.routing_key)}`)}`

@@ -3,7 +3,7 @@ import { always, field, type Report, struct, text, type ValueOf } from '../../..
 import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { bytes } from '../size-limit.ts'
 
 const section = struct(
@@ -28,7 +28,7 @@ function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): 
   return { api_url }
 }
 
-function open(options: WebexOptions, { client }: IntegrationParts): Send {
+function open(options: WebexOptions, { client }: IntegrationDependencies): Send {
   return async ({ texts, signal }) => {
     const json = { markdown: texts.say(options.message, bytes(7439)), ...filled({ roomId: texts.fill(options.room_id) }) }
     await post(client, { url: options.api_url, json }, signal)

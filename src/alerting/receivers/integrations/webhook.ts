@@ -5,7 +5,7 @@ import { plainData } from '../../templates/data.ts'
 import { jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, oneOfBoth, secretUrl } from '../fields.ts'
-import type { Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
 import { Texts } from '../texts.ts'
 
@@ -36,7 +36,7 @@ export function firstAlerts(notification: Notification, max: number): { told: No
   return { told: cut === 0 ? notification : { ...notification, alerts: notification.alerts.slice(0, max) }, cut }
 }
 
-function open(options: WebhookOptions, { client, files, templates }: IntegrationParts): Send {
+function open(options: WebhookOptions, { client, files, templates }: IntegrationDependencies): Send {
   return async ({ notification, signal, logger }) => {
     const { told, cut } = firstAlerts(notification, options.max_alerts)
     const texts = new Texts(told, templates, logger)

@@ -8,7 +8,7 @@ import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
-import type { Attempt, Integration, IntegrationParts, Send } from '../parts.ts'
+import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { bytes } from '../size-limit.ts'
 
 const section = struct(
@@ -52,7 +52,7 @@ function inherit(entry: WechatOptions, global: ReceiverGlobals, report: Report):
 
 const tokenMs = 2 * 3_600_000
 
-function open(options: WechatOptions, { client, clock, files }: IntegrationParts): Send {
+function open(options: WechatOptions, { client, clock, files }: IntegrationDependencies): Send {
   let token = ''
   let tokenAtMs = 0
 

@@ -1,4 +1,4 @@
-// The parts that receivers need, and the type of an integration: a function that makes one attempt and throws a SendFailure if it fails.
+// The dependencies of receivers, and the type of an integration: a function that makes one attempt and throws a SendFailure if it fails.
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Report, Schema } from '../../schema/schema.ts'
@@ -12,7 +12,7 @@ import type { Templates } from '../templates/templates.ts'
 import type { ReceiverGlobals } from './global.ts'
 import type { Texts } from './texts.ts'
 
-export type ReceiverParts = Readonly<{
+export type ReceiverDependencies = Readonly<{
   clock: Clock
   http: Http
   mail: Mail
@@ -24,8 +24,8 @@ export type ReceiverParts = Readonly<{
   environment: Readonly<Record<string, string | undefined>>
 }>
 
-/** The parts for one integration, with an HTTP client that uses its `http_config`. */
-export type IntegrationParts = ReceiverParts & Readonly<{ client: HttpClient }>
+/** The dependencies of one integration, with an HTTP client that uses its `http_config`. */
+export type IntegrationDependencies = ReceiverDependencies & Readonly<{ client: HttpClient }>
 
 export type Attempt = Readonly<{
   notification: Notification
@@ -43,6 +43,6 @@ export type Integration<O> = Readonly<{
   /** Returns the options that an entry inherits from `global`, except http_config. */
   inherit?: (entry: O, global: ReceiverGlobals, report: Report) => Partial<O>
   /** Changes the options of the HTTP client, for services that ignore parts of `http_config`. */
-  client?: (options: O, http: HttpClientOptions, environment: ReceiverParts['environment']) => HttpClientOptions
-  open: (options: O, parts: IntegrationParts) => Send
+  client?: (options: O, http: HttpClientOptions, environment: ReceiverDependencies['environment']) => HttpClientOptions
+  open: (options: O, deps: IntegrationDependencies) => Send
 }>

@@ -1,4 +1,4 @@
-// The parts that notifying needs and that do not depend on the configuration.
+// The dependencies of notifying that do not depend on the configuration.
 import type { Logger } from '../../base/logger.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -7,7 +7,7 @@ import type { NotificationLog, Peer } from '../shared-state.ts'
 import type { Decisions } from './decisions.ts'
 import type { NotificationMetrics } from './notification-metrics.ts'
 
-export type PipelineParts = Readonly<{
+export type PipelineDependencies = Readonly<{
   clock: Clock
   random: Pick<Rng, 'next'>
   logger: Logger
