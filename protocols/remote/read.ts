@@ -9,6 +9,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Histogram, Span } from '../../src/model/histogram.ts'
 import { compareLabels, labelsFrom, labelPairs, labelValue, type Labels } from '../../src/model/labels.ts'
 import type { Matcher, MatchKind } from '../../src/model/matcher.ts'
+import { isStale, staleHigh, staleLow, staleNaN } from '../../src/model/staleness.ts'
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 
@@ -136,15 +137,25 @@ function putSeries(w: ProtoWriter, { labels, times, values, histograms }: ReadSe
   for (let i = 0; i < times.length; i++) {
     if (histograms !== null && histograms[i] !== null) continue
     w.message(2, () => {
-      w.double(1, values[i]!)
+      putValue(w, 1, values[i]!)
       w.int64(2, times[i]!)
     })
   }
   if (histograms === null) return
   for (let i = 0; i < times.length; i++) {
     const histogram = histograms[i] ?? null
-    if (histogram !== null) w.message(4, () => putHistogram(w, histogram, times[i]!))
+    if (histogram === null) continue
+    // A NaN in an object loses its bits on the way from another thread, but the column keeps them
+    w.message(4, () => putHistogram(w, isStale(values[i]!) ? { ...histogram, sum: staleNaN } : histogram, times[i]!))
   }
+}
+
+/** Writes a sample's value. Prometheus recognizes the staleness marker only without the quiet bit, which JavaScript may have set. */
+function putValue(w: ProtoWriter, field: number, value: number): void {
+  if (!isStale(value)) return w.double(field, value)
+  w.uvarint(field * 8 + 1)
+  w.u32(staleLow)
+  w.u32(staleHigh)
 }
 
 /** Writes prometheus.Histogram, which has the same fields in io.prometheus.write.v2. */
@@ -154,7 +165,7 @@ export function putHistogram(w: ProtoWriter, h: Histogram, timeMs: number): void
     w.uvarint(8)
     w.uvarint(h.count)
   }
-  w.double(3, h.sum)
+  putValue(w, 3, h.sum)
   w.sint64(4, h.schema)
   w.double(5, h.zeroThreshold)
   if (h.isFloat) w.doubleAlways(7, h.zeroCount)
