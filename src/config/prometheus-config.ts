@@ -23,8 +23,6 @@ import type { RemoteReadOptions, RemoteWriteOptions } from './remote-config.ts'
 import { Reader, field, struct } from '../schema/schema.ts'
 import { finishScrapeConfig, globalEscapingProblem, scrapeConfigList } from './scrape-config.ts'
 import type { ScrapeJob, ScrapeValue } from './scrape-config.ts'
-import { sectionsInUse } from './section-use.ts'
-import type { SectionUse } from './section-use.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
 
@@ -67,8 +65,6 @@ export type PrometheusConfig = Readonly<{
   files: readonly string[]
   /** Warnings for the log, about environment variables that are not set. */
   warnings: readonly string[]
-  /** Sections that not every program supports; see unsupportedSections. */
-  uses: readonly SectionUse[]
 }>
 
 export type LoadOptions = ConfigFiles &
@@ -181,7 +177,6 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     yaml: printYaml(prometheusConfig.print(printed)),
     files: Object.freeze([path, ...included.files]),
     warnings: Object.freeze(warnings),
-    uses: Object.freeze([...sectionsInUse(value, reader), ...included.uses]),
   })
   return { config, problems: [] }
 }
@@ -198,11 +193,10 @@ function includeScrapeConfigs(
   global: GlobalDefaults,
   jobNames: Map<string, string>,
   options: LoadOptions,
-): { jobs: ScrapeJob[]; files: string[]; problems: ConfigProblem[]; uses: SectionUse[] } {
+): { jobs: ScrapeJob[]; files: string[]; problems: ConfigProblem[] } {
   const jobs: ScrapeJob[] = []
   const files: string[] = []
   const problems: ConfigProblem[] = []
-  const uses: SectionUse[] = []
   for (const pattern of globs) {
     for (const file of globFiles(pattern, options, problems)) {
       files.push(file)
@@ -216,11 +210,10 @@ function includeScrapeConfigs(
         jobs.push(finishScrapeConfig(written, global, reader).job)
         checkJobName(written, file, jobNames, reader)
       }
-      if (value !== undefined) appendAll(uses, sectionsInUse({ scrape_configs: value.scrape_configs }, reader))
       appendAll(problems, reader.problems)
     }
   }
-  return { jobs, files, problems, uses }
+  return { jobs, files, problems }
 }
 
 function checkJobName(job: ScrapeValue, file: string, jobNames: Map<string, string>, reader: Reader): void {

@@ -4,7 +4,6 @@ import type { ConfigFeatures } from '../config/global-config.ts'
 import { parseConfig } from '../config/prometheus-config.ts'
 import type { RuleChecks } from '../config/rule-files.ts'
 import type { ScrapeJob } from '../config/scrape-config.ts'
-import { unsupportedSections } from '../config/section-use.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import type { RuleGroup } from '../rules/options.ts'
 import type { TlsOptions } from '../model/http-options.ts'
@@ -33,8 +32,6 @@ export type DeriveOptions = Readonly<{
   promql: PromqlFeatures
   /** Checks certificates and keys within a configuration. Returns the problem, or null. */
   tlsProblem: (tls: TlsOptions) => string | null
-  /** The settings that this program supports. */
-  supported: ReadonlySet<string>
 }>
 
 type MakeJobs = (resource: Resource<never>, settings: MonitorSettings, assets: Assets) => JobSection[]
@@ -56,9 +53,8 @@ export function derive(resource: Resource, assets: Assets, options: DeriveOption
   if (sections.length === 0) return { jobs: [], groups: [], yaml: '' }
   const text = JSON.stringify({ global: options.global, scrape_configs: sections.map(({ job }) => job) })
   const { config, problems } = parseConfig(text, kind, { readFile, glob: () => [], env: () => undefined, features: options.features })
-  const wrong = config === null ? problems : unsupportedSections(config, options.supported)
-  if (config === null || wrong.length > 0) {
-    throw new PromhiveError('CONFIG_INVALID', wrong.map(({ path, message }) => inResource(path, message, sections)).join('; '))
+  if (config === null) {
+    throw new PromhiveError('CONFIG_INVALID', problems.map(({ path, message }) => inResource(path, message, sections)).join('; '))
   }
   config.scrapeJobs.forEach(({ options: { http }, discovery }, i) => {
     const clients = [http, ...discovery.flatMap((one) => ('http' in one ? [one.http] : []))]

@@ -103,12 +103,6 @@ export class Reader {
   placeOf(value: object): { line: number; column: number } {
     return this.tree.place(this.#places.get(value)?.node.at ?? 0)
   }
-  /** Line and column of one of its keys, or of the key's value. */
-  placeIn(value: object, key: string, what: 'key' | 'value' = 'key'): { line: number; column: number } {
-    const node = this.#places.get(value)?.node
-    const pair = node?.kind === 'map' ? node.pairs.find((p) => p.key.text === key) : undefined
-    return this.tree.place(pair === undefined ? (node?.at ?? 0) : what === 'key' ? pair.key.at : pair.value.at)
-  }
   /** Whether one of the struct's own values could not be read: checks of the struct would only repeat that problem. */
   isBroken(value: object): boolean {
     return this.#places.get(value)?.broken ?? false

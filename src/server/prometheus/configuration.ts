@@ -9,9 +9,7 @@ import { printProblem } from '../../schema/problem.ts'
 import { type ConfigFiles } from '../../config/config-files.ts'
 import { loadConfig, type PrometheusConfig } from '../../config/prometheus-config.ts'
 import { loadRuleFiles, type KnownRuleFiles, type RuleChecks } from '../../config/rule-files.ts'
-import { unsupportedSections } from '../../config/section-use.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
-import { discoveryKinds } from '../../discovery/open.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { RuleGroup } from '../../rules/options.ts'
 import { nodeConfigFiles } from './config-files.ts'
@@ -36,24 +34,6 @@ export type LoadSettings = Readonly<{
   retentionDefault: Readonly<{ timeMs: number; sizeBytes: number }>
   logLevel?: string
 }>
-
-/** The optional sections that `serve` supports. Others are refused with their names. */
-export const supportedSections: ReadonlySet<string> = new Set([
-  ...discoveryKinds.filter((kind) => kind !== 'static').map((kind) => `${kind}_sd_configs`),
-  'static_configs',
-  'oauth2',
-  'query_log_file',
-  'remote_read',
-  'remote_write',
-  'scrape_failure_log_file',
-  'sigv4',
-  'runtime.gogc',
-  'storage.tsdb.chunk_encoding.floats',
-  'storage.tsdb.out_of_order_time_window',
-  'storage.tsdb.retention.percentage',
-  'storage.tsdb.stale_series_compaction_threshold',
-  'tracing',
-])
 
 /** @throws PromhiveError CONFIG_INVALID with each problem on its own line. */
 export function loadConfiguration(settings: LoadSettings, files: ConfigFiles = nodeConfigFiles): Loaded {
@@ -97,8 +77,6 @@ function readConfig(settings: LoadSettings, given: ConfigFiles): PrometheusConfi
     agent: settings.isAgent ?? false,
   })
   if (config === null) throw invalid(settings.configFile, problems.map(printProblem))
-  const unsupported = unsupportedSections(config, supportedSections)
-  if (unsupported.length > 0) throw invalid(settings.configFile, unsupported.map(printProblem))
   if (settings.features.has('st-storage') && config.storage.floatChunkEncoding === 'xor')
     throw invalid(settings.configFile, [
       'storage.tsdb.chunk_encoding.floats: float chunk encoding "xor" is incompatible with start-timestamp storage; XOR chunks do not store start timestamps, use "xor2"',

@@ -9,7 +9,6 @@ import type { Section } from '../../monitors/resource.ts'
 import { parseSelector } from '../../monitors/selector-text.ts'
 import { Monitors, type MonitorOptions, type MonitorPorts, type MonitorWork } from '../../monitors/watch.ts'
 import type { Loaded } from './configuration.ts'
-import { supportedSections } from './configuration.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Settings } from './settings.ts'
 import { checkKeyPair } from './web-files.ts'
@@ -34,7 +33,7 @@ export function followMonitors(
 ): FollowedMonitors {
   const { features, promql } = settings
   const checks = { ...ruleChecks(promql), nameValidation: loaded.config.global.metricNameValidationScheme }
-  const options = { checks, features: configFeatures(features), promql, supported: supportedSections, tlsProblem }
+  const options = { checks, features: configFeatures(features), promql, tlsProblem }
   let work: MonitorWork = { jobs: [], groups: [], yaml: '' }
   const changed = (newest: MonitorWork): Promise<void> => {
     work = newest

@@ -326,7 +326,7 @@ export class Roles {
     control.answer(questions.pauses, () => this.#pauses.all())
   }
 
-  /** Applies a configuration to all parts. Unsupported sections have been refused before. */
+  /** Applies a configuration to all parts. */
   async apply(loaded: Loaded): Promise<void> {
     const { config } = loaded
     // This comes first: if the file cannot be opened, the configuration is refused, and nothing must have changed

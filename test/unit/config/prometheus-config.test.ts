@@ -2,7 +2,6 @@ import { inspect } from 'node:util'
 import { expect, it } from 'vitest'
 import { loadConfig, parseConfig } from '../../../src/config/prometheus-config.ts'
 import type { LoadResult, PrometheusConfig } from '../../../src/config/prometheus-config.ts'
-import { unsupportedSections } from '../../../src/config/section-use.ts'
 import { defaultScrapeOptions, protoFirstScrapeProtocols } from '../../../src/scrape/options.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
@@ -121,20 +120,6 @@ it('retention of the flags shows and holds where the file says nothing', () => {
   expect(plain.yaml).toContain('    retention:\n      time: 15d\n')
   const sized = good(parseConfig('storage: {tsdb: {retention: {size: 1GB}}}', 'p.yml', { ...memoryFiles({}), ...byFlags }))
   expect(sized.storage).toMatchObject({ retentionTimeMs: 0, retentionSizeBytes: 1024 ** 3 })
-})
-
-it('says what a program cannot do, and where', () => {
-  const config = parse(`scrape_configs:
-- job_name: a
-  dns_sd_configs: [{names: [x]}]
-  consul_sd_configs: [{server: x}]
-remote_write: [{url: "http://x"}]
-`)
-  expect(unsupportedSections(config, new Set(['dns_sd_configs', 'remote_read']))).toMatchObject([
-    { line: 4, column: 3, message: 'consul_sd_configs is not supported yet by this program: remove it to go on without it' },
-    { line: 5, column: 1, message: 'remote_write is not supported yet by this program: remove it to go on without it' },
-  ])
-  expect(unsupportedSections(config, new Set(['dns_sd_configs', 'consul_sd_configs', 'remote_write']))).toEqual([])
 })
 
 it('everything is frozen', () => {

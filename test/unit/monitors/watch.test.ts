@@ -55,7 +55,6 @@ async function world(fill: (api: KubernetesApi) => void, given: Partial<MonitorO
       checks: ruleChecks(allFeatures),
       features: {},
       promql: allFeatures,
-      supported: new Set(['kubernetes_sd_configs', 'static_configs', 'file_sd_configs', 'docker_sd_configs']),
       tlsProblem,
     },
     {
@@ -104,14 +103,14 @@ it('wrong ones are named in the status and an event, and stop no others', async 
     fill.put('servicemonitors', monitor('web', { port: 'metrics' }))
     fill.put('servicemonitors', monitor('odd', { port: 'metrics', relabelings: [{ sourceLabels: ['a'], regex: '(', targetLabel: 'b' }] }))
     fill.put('prometheusrules', rule('half', 'sum('))
-    fill.put('scrapeconfigs', { metadata: { name: 'far', namespace: 'shop' }, spec: { kumaSDConfigs: [{ server: 'http://kuma' }] } })
+    fill.put('scrapeconfigs', { metadata: { name: 'far', namespace: 'shop' }, spec: { kumaSDConfigs: [{ server: '' }] } })
   })
   expect(Object.keys(jobs())).toEqual(['serviceMonitor/shop/web/0'])
   expect(states()).toMatchObject({
     web: 'used',
     odd: expect.stringMatching(/^rejected: endpoints\[0\]: relabelings\[0\]\.regex: .*missing closing \)/),
     half: expect.stringContaining('unclosed left parenthesis'),
-    far: expect.stringContaining('kuma_sd_configs is not supported'),
+    far: expect.stringContaining('server must not be empty'),
   })
   const events = api.all('events') as unknown as { note: string; regarding: { name: string } }[]
   expect(events.map(({ regarding }) => regarding.name).sort()).toEqual(['far', 'half', 'odd'])

@@ -3,7 +3,6 @@ import { appendAll } from '../../../base/append-all.ts'
 import { loadConfig } from '../../../config/prometheus-config.ts'
 import type { PrometheusConfig } from '../../../config/prometheus-config.ts'
 import { printProblem } from '../../../schema/problem.ts'
-import { unsupportedSections } from '../../../config/section-use.ts'
 import { redactUrl } from '../../../schema/url.ts'
 import { parseTargetGroups } from '../../../discovery/target-file.ts'
 import type { DiscoveryConfig } from '../../../discovery/open.ts'
@@ -15,7 +14,6 @@ import type { TargetGroup } from '../../../model/target-group.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { compileRelabel } from '../../../relabel/relabel.ts'
 import { populateGroup } from '../../../scrape/target.ts'
-import { supportedSections } from '../../../server/prometheus/configuration.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 import { checkRuleFiles, exitCodeOf, readRulesLint } from './rules.ts'
 
@@ -51,9 +49,6 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
     } else {
       if (ruleFiles.length > 0) io.print(`  SUCCESS: ${ruleFiles.length} rule files found`)
       io.print(` SUCCESS: ${file} is valid prometheus config file syntax`)
-      // The configuration is valid for Prometheus, but Promhive would refuse these sections at its start
-      for (const problem of config === null || options.agent ? [] : unsupportedSections(config, supportedSections))
-        io.printError(`  WARNING: promhive serve refuses it: ${printProblem(problem)}`)
     }
     io.print('')
     if (options.syntaxOnly || config === null) continue
