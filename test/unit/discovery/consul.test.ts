@@ -4,13 +4,12 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { Secret } from '../../../src/base/secret.ts'
 import { consulDiscovery } from '../../../src/discovery/mechanisms/consul.ts'
-import type { ConsulDiscovery } from '../../../src/discovery/mechanisms/consul.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
 import { discoveryBench, targetsOf } from '../../support/discovery/discovery.ts'
 
-const base: ConsulDiscovery = {
+const base = {
   kind: 'consul',
   server: 'consul:8500',
   pathPrefix: '',
@@ -39,7 +38,7 @@ const entry = (service: string, address: string, port: number, status = 'passing
 })
 
 /** A Consul with an index for all: a query with the present one waits until something changes. */
-function consul(options: Partial<ConsulDiscovery>, environment: Record<string, string> = {}) {
+function consul(options, environment: Record<string, string> = {}) {
   const bench = discoveryBench()
   const services = new Map<string, unknown[]>()
   const requests: ServedRequest[] = []
@@ -136,7 +135,7 @@ it("takes what the section leaves out from the variables that Consul's own tools
   const file = join(directory, 'token')
   writeFileSync(file, 'of-file\n')
   const environment = { CONSUL_HTTP_TOKEN: 'plain', CONSUL_HTTP_TOKEN_FILE: file, CONSUL_NAMESPACE: 'team', CONSUL_PARTITION: 'west' }
-  const asked = async (options: Partial<ConsulDiscovery>): Promise<unknown[]> => {
+  const asked = async (options): Promise<unknown[]> => {
     const { change, requests, mechanism } = consul(options, environment)
     await change({})
     mechanism.stop()

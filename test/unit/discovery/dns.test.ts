@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest'
 import { dnsDiscovery } from '../../../src/discovery/mechanisms/dns.ts'
-import type { DnsDiscovery } from '../../../src/discovery/mechanisms/dns.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
 
-function run(bench: DiscoveryBench, options: Partial<DnsDiscovery>) {
+function run(bench: DiscoveryBench, options) {
   const groups = new Map<string, TargetGroup>()
   const mechanism = dnsDiscovery.open(
     { kind: 'dns', names: ['n'], type: 'SRV', port: 0, refreshIntervalMs: 30_000, ...options },
@@ -20,7 +19,7 @@ function run(bench: DiscoveryBench, options: Partial<DnsDiscovery>) {
   return () => targetsOf([...groups.values()])
 }
 
-const rows: [type: DnsDiscovery['type'], port: number, records: readonly unknown[], targets: string[]][] = [
+const rows: [type: string, port: number, records: readonly unknown[], targets: string[]][] = [
   [
     'SRV',
     0,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { DiscoveryManager } from '../../../src/discovery/manager.ts'
-import type { DiscoveryConfig, HttpDiscovery, StaticDiscovery } from '../../../src/discovery/open.ts'
+import type { DiscoveryConfig } from '../../../src/discovery/open.ts'
 import { Secret } from '../../../src/base/secret.ts'
 import { labelsFrom } from '../../../src/model/labels.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
@@ -12,11 +12,11 @@ import type { ServedAnswer } from '../../../src/ports/simulated/http.ts'
 import { addressesOf, discoveryBench } from '../../support/discovery/discovery.ts'
 
 const secret = new Secret('')
-const fixed = (...addresses: string[]): StaticDiscovery => ({
+const fixed = (...addresses: string[]): DiscoveryConfig => ({
   kind: 'static',
   groups: [{ source: '0', targets: addresses.map((address) => labelsFrom([['__address__', address]])), labels: [] }],
 })
-const web = (host: string, more: Partial<HttpDiscovery> = {}): HttpDiscovery => ({
+const web = (host: string, more = {}): DiscoveryConfig => ({
   kind: 'http',
   url: `http://${host}/`,
   refreshIntervalMs: 60_000,
@@ -126,7 +126,7 @@ it('changed secrets start the section anew, and targets stay until it has answer
     await bench.clock.sleep(2_000)
     return answer(`x:${seen.length}`)
   })
-  const secured = (password: string): HttpDiscovery =>
+  const secured = (password: string): DiscoveryConfig =>
     web('sd:1', { http: { ...defaultHttpClientOptions, basicAuth: { username: 'u', usernameFile: '', password, passwordFile: '' } } })
   apply({ a: [secured('one')] })
   await bench.clock.advance(10_000)
