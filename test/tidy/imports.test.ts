@@ -1,7 +1,8 @@
-// Who may import whom. What is not listed is forbidden; a folder imports itself freely. `…` stands for every folder below.
-import { posix } from 'node:path'
+// Who may import whom. What is not listed is forbidden; a folder imports itself freely.
+import { readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
 import { expect, it } from 'vitest'
-import { sourceFiles } from './source.ts'
+import { root, sourceFiles } from './source.ts'
 
 const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
@@ -41,18 +42,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ],
   // libraries for other programs: the metrics, and what is exported of them
   'src/client': ['src/base', 'src/model', 'protocols'],
-  'src/library': [
-    'src/base',
-    'src/client',
-    'src/model',
-    'src/ports',
-    'src/yaml',
-    'src/schema',
-    'src/config',
-    'src/api/edge',
-    'src/server/prometheus/web-files.ts',
-    'protocols',
-  ],
+  'src/library': ['src/base', 'src/client', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/config', 'src/api/edge', 'protocols'],
   'src/monitors': [
     'src/base',
     'src/model',
@@ -115,15 +105,28 @@ it('the two threads of the storage import only what is in its shared folder from
   expect(inside.filter(([path, imported]) => side(imported) !== 'shared' && side(imported) !== side(path))).toEqual([])
 })
 
+it('no import points to a higher layer, in the order of the code map in ARCHITECTURE.md', () => {
+  const map = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').split('## Code map')[1].split('\n## ')[0]
+  const layers = Array.from(map.matchAll(/^- \*\*(`[^*]+`)\*\*/gm), ([, names]) => names.match(/[\w/]+(?=\/`)/g)).flat()
+  const layerOf = (path) => layers.findIndex((folder) => within(path, folder))
+  expect(
+    sourceFiles()
+      .filter(({ path }) => path.includes('/') && layerOf(path) < 0 && !/^(examples|\.ci)\//.test(path))
+      .map(({ path }) => path),
+  ).toEqual([])
+  const broken = relativeImports().filter(([path, imported]) => layerOf(path) >= 0 && layerOf(imported) > layerOf(path))
+  expect(broken.map(([path, imported]) => `${path} imports ${imported}`)).toEqual([])
+})
+
 it('only the composition root names adapters', () => {
   const broken = relativeImports().filter(
     ([path, imported]) =>
-      /^(src\/ports|cluster)\/(node|simulated|embedded|nats)\//.test(imported) &&
+      /^(src\/ports|src\/config|cluster)\/(node|simulated|embedded|nats)\//.test(imported) &&
       !within(path, 'test') &&
       !within(path, 'src/cli') &&
       !within(path, 'src/server') &&
       !within(path, 'src/library') &&
-      !/^(src\/ports|cluster)\/(node|simulated|embedded|nats)\//.test(path),
+      !/^(src\/ports|src\/config|cluster)\/(node|simulated|embedded|nats)\//.test(path),
   )
   expect(broken.map(([path, imported]) => `${path} imports ${imported}`)).toEqual([])
 })

@@ -6,7 +6,7 @@ import { decodeText } from '../../base/text-file.ts'
 import { parseClusterTls } from '../../config/alertmanager/cluster-tls.ts'
 import { printProblem } from '../../schema/problem.ts'
 import type { TlsServing } from '../../ports/sockets.ts'
-import { webFiles } from '../prometheus/web-files.ts'
+import { webFiles } from '../../config/node/web-files.ts'
 
 /** @throws PromhiveError CONFIG_INVALID with the problems of the file */
 export function readClusterTls(path: string): NonNullable<GossipOptions['tls']> {

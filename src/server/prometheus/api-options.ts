@@ -1,6 +1,6 @@
 import type { ApiOptions } from '../../api/prometheus/options.ts'
 import type { Random } from '../../ports/random.ts'
-import { webFiles } from './web-files.ts'
+import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
 
 export function apiOptions({ flags, features, externalUrl, routePrefix, memoryBytesMax }: Settings, random: Random): ApiOptions {

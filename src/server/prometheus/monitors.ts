@@ -11,7 +11,7 @@ import { Monitors, type MonitorOptions, type MonitorPorts, type MonitorWork } fr
 import type { Loaded } from './configuration.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Settings } from './settings.ts'
-import { checkKeyPair } from './web-files.ts'
+import { checkKeyPair } from '../../config/node/web-files.ts'
 
 /** What resources on Kubernetes add to the configuration of the files. */
 export type FollowedMonitors = Pick<Monitors, 'status' | 'stop'> &

@@ -3,7 +3,7 @@ import { WebConfigFile } from '../../api/edge/web-security.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
-import { webFiles } from './web-files.ts'
+import { webFiles } from '../../config/node/web-files.ts'
 
 const parts = [
   {

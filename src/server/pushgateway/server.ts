@@ -17,7 +17,7 @@ import type { FamilyType } from '../../../protocols/exposition/families.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { processMetrics } from '../prometheus/process-metrics.ts'
-import { webFiles } from '../prometheus/web-files.ts'
+import { webFiles } from '../../config/node/web-files.ts'
 
 export class PushgatewayServer {
   readonly #flags: PushgatewayFlags

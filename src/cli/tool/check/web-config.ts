@@ -3,7 +3,7 @@ import { printProblem } from '../../../schema/problem.ts'
 import type { ConfigProblem } from '../../../schema/problem.ts'
 import { readText } from '../../../config/config-files.ts'
 import { parseWebConfig } from '../../../config/web-config.ts'
-import { checkKeyPair } from '../../../server/prometheus/web-files.ts'
+import { checkKeyPair } from '../../../config/node/web-files.ts'
 import { exitCodes } from './io.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 

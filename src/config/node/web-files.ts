@@ -4,17 +4,17 @@ import { createSecureContext, DEFAULT_CIPHERS } from 'node:tls'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { ciphersAsInGo } from '../../model/tls-as-in-go.ts'
-import type { WebFiles } from '../../api/edge/web-options.ts'
 import { printProblem } from '../../schema/problem.ts'
-import { parseWebConfig } from '../../config/web-config.ts'
+import { parseWebConfig } from '../web-config.ts'
 
-export const webFiles: WebFiles = {
-  version(path) {
+/** Implements `WebFiles` of src/api/edge/web-options.ts. */
+export const webFiles = {
+  version(path: string): string {
     const { mtimeMs, size, ino } = statSync(path)
     return `${ino}:${mtimeMs}:${size}`
   },
-  read: (path) => readFileSync(path),
-  parse(bytes, path) {
+  read: (path: string): Uint8Array => readFileSync(path),
+  parse(bytes: Uint8Array, path: string) {
     const { config, problems } = parseWebConfig(decodeText(bytes), path, { readFile: (file) => readFileSync(file), checkKeyPair })
     if (config === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
     return config
