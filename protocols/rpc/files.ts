@@ -1,6 +1,23 @@
 // The .proto files of an Alertmanager's remote procedures.
 // Source: alertmanager proto/api/status/v3alpha/status.proto, grpc-proto grpc/health/v1 and grpc/reflection.
-import type { MessageSpec, ProtoFile } from './schema.ts'
+
+/** Number, type, and either `repeated` or the name of the oneof that contains the field. Types of the same file are written without its package. */
+type FieldSpec = readonly [number: number, type: string, group?: string]
+/** Fields by their names in the .proto file. */
+type MessageSpec = Readonly<Record<string, FieldSpec>>
+export type MethodSpec = Readonly<{ input: string; output: string; clientStream?: true; serverStream?: true; readsOnly?: true }>
+
+/** A proto3 file. The name of a nested enum begins with that of its message: `Status.State`. */
+export type ProtoFile = Readonly<{
+  name: string
+  package: string
+  goPackage: string
+  imports: readonly ProtoFile[]
+  messages: Readonly<Record<string, MessageSpec>>
+  /** The names of each enum's values, numbered from 0. */
+  enums: Readonly<Record<string, readonly string[]>>
+  services: Readonly<Record<string, Readonly<Record<string, MethodSpec>>>>
+}>
 
 const timestampFile: ProtoFile = {
   name: 'google/protobuf/timestamp.proto',
@@ -12,7 +29,7 @@ const timestampFile: ProtoFile = {
   services: {},
 }
 
-export const statusFile: ProtoFile = {
+const statusFile: ProtoFile = {
   name: 'status/v3alpha/status.proto',
   package: 'status.v3alpha',
   goPackage: 'github.com/prometheus/alertmanager/api/status/v3alpha;statusv3alpha',
@@ -60,7 +77,7 @@ const healthFileOf = (values: readonly string[]): ProtoFile => ({
     },
   },
 })
-export const healthFile = healthFileOf(['SERVING_STATUS_UNSPECIFIED', 'SERVING_STATUS_SERVING', 'SERVING_STATUS_NOT_SERVING'])
+const healthFile = healthFileOf(['SERVING_STATUS_UNSPECIFIED', 'SERVING_STATUS_SERVING', 'SERVING_STATUS_NOT_SERVING'])
 
 const reflectionMessages: Readonly<Record<string, MessageSpec>> = {
   ServerReflectionRequest: {
@@ -106,7 +123,10 @@ const reflectionFile = (version: string): ProtoFile => ({
     },
   },
 })
-export const reflectionFiles: readonly ProtoFile[] = ['v1', 'v1alpha'].map(reflectionFile)
+const reflectionFiles: readonly ProtoFile[] = ['v1', 'v1alpha'].map(reflectionFile)
+
+/** The files whose services an Alertmanager implements. */
+export const servedFiles: readonly ProtoFile[] = [statusFile, healthFile, ...reflectionFiles]
 
 /** All files that reflection describes, including imported ones. */
 export const describedFiles: readonly ProtoFile[] = [

@@ -1,10 +1,9 @@
 // Alertmanager's remote procedures as clients of gRPC use them, with the answers that Alertmanager 0.35 gives to the same client.
 import { createHash } from 'node:crypto'
 import { Client, credentials, Metadata, status, type CallOptions, type ClientOptions } from '@grpc/grpc-js'
+import protobuf from 'protobufjs'
 import descriptor from 'protobufjs/ext/descriptor.js'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { reflectionFiles } from '../../../protocols/rpc/files.ts'
-import { MessageType, type RpcMessage } from '../../../protocols/rpc/schema.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager/alertmanager.ts'
 
@@ -62,22 +61,37 @@ it.each<[string, string, ...Ended]>([
   packing.client.close()
 })
 
+const { root: reflection } = protobuf.parse(`syntax = "proto3";
+  message Request {
+    string host = 1;
+    oneof kind { string file_by_filename = 3; string file_containing_symbol = 4; Extension file_containing_extension = 5; string all_extension_numbers_of_type = 6; string list_services = 7; }
+  }
+  message Extension { string containing_type = 1; int32 extension_number = 2; }
+  message Response {
+    string valid_host = 1; Request original_request = 2; Files file_descriptor_response = 4; Numbers all_extension_numbers_response = 5;
+    Services list_services_response = 6; Error error_response = 7;
+  }
+  message Files { repeated bytes file_descriptor_proto = 1; }
+  message Numbers { string base_type_name = 1; }
+  message Services { repeated Service service = 1; }
+  message Service { string name = 1; }
+  message Error { int32 error_code = 1; string error_message = 2; }`)
+const [input, output] = [reflection.lookupType('Request'), reflection.lookupType('Response')]
+
 it.each(['v1', 'v1alpha'])('reflection %s: which services there are, and what their messages look like', async (version) => {
-  const file = reflectionFiles.find((one) => one.package.endsWith(`.${version}`))!
-  const [input, output] = ['ServerReflectionRequest', 'ServerReflectionResponse'].map((name) => new MessageType(file, name)) as [MessageType, MessageType] // prettier-ignore
   const call = client.client.makeBidiStreamRequest(`/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`, same, same)
   const ended = new Promise((resolve) => call.on('status', ({ code }) => resolve(code)))
   const answers = call[Symbol.asyncIterator]() as AsyncIterator<Buffer>
-  const ask = async (message: RpcMessage): Promise<RpcMessage> => {
-    call.write(Buffer.from(input.encode(message)))
-    return output.decode((await answers.next()).value as Buffer)
+  const ask = async (message) => {
+    call.write(Buffer.from(input.encode(message).finish()))
+    return output.toObject(output.decode((await answers.next()).value as Buffer))
   }
   expect(await ask({ host: 'h', listServices: '' })).toEqual({
     validHost: 'h',
     originalRequest: { host: 'h', listServices: '' },
     listServicesResponse: { service: [{ name: 'status.v3alpha.StatusService' }] },
   })
-  const filesOf = async (message: RpcMessage): Promise<Uint8Array[]> =>
+  const filesOf = async (message): Promise<Uint8Array[]> =>
     ((await ask(message))['fileDescriptorResponse'] as { fileDescriptorProto: Uint8Array[] }).fileDescriptorProto
   const names = (files: readonly Uint8Array[]) => files.map((bytes) => descriptor.FileDescriptorProto.decode(bytes).toJSON()['name'])
   const files = await filesOf({ fileContainingSymbol: 'status.v3alpha.StatusService' })

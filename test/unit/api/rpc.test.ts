@@ -73,10 +73,31 @@ it('a connection is used again after a message that was not read', async () => {
       })
       sent.on('error', reject).end(message)
     })
-  const large = Buffer.alloc(1_000_000)
-  large.writeUInt32BE(large.length - 5, 1)
+  const [large, huge] = [200_000, 1_000_000].map((bytes) => Buffer.alloc(bytes))
+  for (const frame of [large, huge]) frame.writeUInt32BE(frame.length - 5, 1)
   expect([await ask(large), await ask(Buffer.alloc(5)), await ask(large)]).toEqual([['8', false], [undefined, true], ['8', true]]) // prettier-ignore
+  // beyond 256 KiB, the rest is not read and the connection is closed
+  expect([(await ask(huge))[0], (await ask(Buffer.alloc(5)))[0]]).toEqual(['8', undefined])
   agent.destroy()
+})
+
+it('limits on time, bodies and responses apply', async () => {
+  const rpc = { timeoutMs: 200, bodyBytesMax: 20, sendBytesMax: 50 }
+  const limited = await startAlertmanager('route: {receiver: a}\nreceivers: [{name: a}]\n', {}, '', { rpc })
+  const post = (path: string, body: string, headers = {}, isComplete = true) =>
+    new Promise((resolve, reject) => {
+      const sent = request(limited.url + path, { method: 'POST', headers: { ...json, ...headers } }, (response) =>
+        resolve(response.toArray().then((chunks) => JSON.parse(chunks.join('')))),
+      )
+      sent.on('error', reject).write(body)
+      if (isComplete) sent.end()
+    })
+  expect(await post(health, '{', {}, false)).toEqual(said('deadline_exceeded', 'context deadline exceeded'))
+  expect(await post(health, '{', { 'connect-timeout-ms': '1' }, false)).toMatchObject({ code: 'deadline_exceeded' })
+  expect(await post(health, `{${' '.repeat(20)}}`)).toEqual(said('resource_exhausted', 'the body has more than 20 bytes'))
+  expect(await post(status, '{}')).toEqual(said('resource_exhausted', 'exceeds sendMaxBytes 50'))
+  expect(String((await limited.ask('GET', '/metrics')).body)).toMatch(/unary_deadline_exceeded_total\{.*"Check"\} [12]$/m)
+  await limited.close()
 })
 
 it('calls are counted', async () => {

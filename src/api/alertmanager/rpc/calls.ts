@@ -2,7 +2,6 @@
 // Source: alertmanager api/connect/connect.go.
 import type { MetricsRegistry } from '../../../base/metrics.ts'
 import type { EdgeClock } from '../../edge/routes.ts'
-import { RpcProblem, rpcProblemOf } from './wire.ts'
 
 /** Times are in milliseconds and sizes in bytes; 0 for no separate limit. */
 export type RpcLimits = Readonly<{
@@ -23,117 +22,67 @@ export type CallName = Readonly<{ service: string; name: string; isStream: boole
 type Metrics = Readonly<{ running: Cell; refused: Cell; late: Cell | null; ended: (outcome: string, seconds: number) => void }>
 type Cell = ReturnType<ReturnType<MetricsRegistry['counter']>['labels']>
 
-const tooLate = (): RpcProblem => new RpcProblem('deadline_exceeded', 'context deadline exceeded')
+/** Ends a call with an error. */
+export type Abort = (code: 'Canceled' | 'DeadlineExceeded' | 'ResourceExhausted' | 'Unavailable', message: string) => void
+export type Call = Readonly<{
+  /** Restarts the idle time of a stream, after a message. */
+  touch: () => void
+  /** Must be called once. @param outcome `ok`, or the error's code, such as `not_found`. */
+  finish: (outcome: string) => void
+}>
+/** Begins a call, or aborts it at once and returns null. */
+export type Admit = (abort: Abort) => Call | null
 
-/** A call, which may end early: because of its client, a limit, or the server's shutdown. */
-export class Call {
-  /** Rejects with an RpcProblem when the call ends early. */
-  readonly ended: Promise<never>
-  #problem: RpcProblem | null = null
-  #onEnd: (problem: RpcProblem) => void = () => {}
-  readonly #reject: (problem: RpcProblem) => void
-  readonly #clock: EdgeClock
-  readonly #idleMs: number
-  #timers: { cancel(): void }[] = []
-  #idle: { cancel(): void } | null = null
-  #isOver = false
-
-  constructor(clock: EdgeClock, idleMs: number) {
-    const { promise, reject } = Promise.withResolvers<never>()
-    // prevents an unhandled rejection
-    promise.catch(() => {})
-    this.ended = promise
-    this.#reject = reject
-    this.#clock = clock
-    this.#idleMs = idleMs
-    this.touch()
-  }
-
-  /** Ends the call after this time. */
-  endAfter(delayMs: number, before: () => void = () => {}): void {
-    const late = (): void => {
-      before()
-      this.end(tooLate())
-    }
-    if (delayMs <= 0) late()
-    else this.#timers.push(this.#clock.after(delayMs, late))
-  }
-
-  /** Calls the listener when the call ends early, immediately if it already has. There can only be one listener. */
-  whenEnded(listener: (problem: RpcProblem) => void): void {
-    if (this.#problem === null) this.#onEnd = listener
-    else listener(this.#problem)
-  }
-
-  /** Restarts the idle time, after sending or receiving a message. */
-  touch(): void {
-    if (this.#idleMs <= 0 || this.#isOver) return
-    this.#idle?.cancel()
-    this.#idle = this.#clock.after(this.#idleMs, () => this.end(tooLate()))
-  }
-
-  end(problem: RpcProblem): void {
-    if (this.#isOver) return
-    this.close()
-    this.#problem = problem
-    this.#reject(problem)
-    this.#onEnd(problem)
-  }
-
-  close(): void {
-    this.#isOver = true
-    this.#idle?.cancel()
-    for (const timer of this.#timers) timer.cancel()
-  }
-}
-
-export class Calls {
-  readonly #limits: RpcLimits
-  readonly clock: EdgeClock
-  readonly #closing: AbortSignal
-  readonly #metrics: ReturnType<typeof callMetrics>
-  readonly #running = { unary: new Set<Call>(), streams: new Set<Call>() }
-
-  /** @param closing aborts when the server begins to stop: current calls are cancelled, and new ones rejected. */
-  constructor(limits: RpcLimits, { clock, metrics }: Readonly<{ clock: EdgeClock; metrics: MetricsRegistry }>, closing: AbortSignal) {
-    this.#limits = limits
-    this.clock = clock
-    this.#closing = closing
-    this.#metrics = callMetrics(metrics)
-    closing.addEventListener('abort', () => {
-      for (const call of [...this.#running.unary, ...this.#running.streams]) call.end(new RpcProblem('canceled', 'context canceled'))
-    })
-  }
-
-  /** @returns a function that runs one call of this procedure. It rejects with an RpcProblem if the call fails. */
-  runner({ service, name, isStream }: CallName): <T>(work: (call: Call) => Promise<T>) => Promise<T> {
-    const { streamIdleMs, streamLifetimeMs, streamsMax, timeoutMs, unaryMax } = this.#limits
-    const { running, refused, late, ended } = this.#metrics(service, name, isStream)
-    const [calls, callsMax] = isStream ? [this.#running.streams, streamsMax] : [this.#running.unary, unaryMax]
-    return async (work) => {
-      if (this.#closing.aborted) throw new RpcProblem('unavailable', 'connect API is shutting down')
+/**
+ * @param closing aborts when the server begins to stop: current calls are cancelled, and new ones rejected.
+ * @returns a function that registers the metrics of a procedure and returns its `Admit`.
+ */
+export function callLimiter(
+  limits: RpcLimits,
+  { clock, metrics }: Readonly<{ clock: EdgeClock; metrics: MetricsRegistry }>,
+  closing: AbortSignal,
+): (name: CallName) => Admit {
+  const metricsOf = callMetrics(metrics)
+  const [unary, streams] = [new Set<Abort>(), new Set<Abort>()]
+  closing.addEventListener('abort', () => {
+    for (const abort of [...unary, ...streams]) abort('Canceled', 'context canceled')
+  })
+  return ({ service, name, isStream }) => {
+    const { running, refused, late, ended } = metricsOf(service, name, isStream)
+    const [calls, callsMax] = isStream ? [streams, limits.streamsMax] : [unary, limits.unaryMax]
+    return (abort) => {
+      if (closing.aborted) {
+        abort('Unavailable', 'connect API is shutting down')
+        return null
+      }
       if (calls.size >= callsMax) {
         refused.inc()
-        throw new RpcProblem('resource_exhausted', `maximum concurrent ${isStream ? 'streams' : 'unary RPCs'} reached`)
+        abort('ResourceExhausted', `maximum concurrent ${isStream ? 'streams' : 'unary RPCs'} reached`)
+        return null
       }
-      const startMs = this.clock.monotonicMs()
-      const call = new Call(this.clock, isStream ? streamIdleMs : 0)
-      const mostMs = isStream ? streamLifetimeMs : timeoutMs
-      if (mostMs > 0) call.endAfter(mostMs, () => late?.inc())
-      calls.add(call)
+      const expire = (): void => {
+        late?.inc()
+        abort('DeadlineExceeded', 'context deadline exceeded')
+      }
+      const expireAfter = (delayMs: number) => (delayMs > 0 ? clock.after(delayMs, expire) : null)
+      const startMs = clock.monotonicMs()
+      const idleMs = isStream ? limits.streamIdleMs : 0
+      const lifetime = expireAfter(isStream ? limits.streamLifetimeMs : limits.timeoutMs)
+      let idle = expireAfter(idleMs)
+      calls.add(abort)
       running.inc()
-      let outcome = 'ok'
-      try {
-        return await work(call)
-      } catch (thrown) {
-        const problem = rpcProblemOf(thrown)
-        outcome = problem.code
-        throw problem
-      } finally {
-        call.close()
-        calls.delete(call)
-        running.inc(-1)
-        ended(outcome, (this.clock.monotonicMs() - startMs) / 1000)
+      return {
+        touch() {
+          idle?.cancel()
+          if (calls.has(abort)) idle = expireAfter(idleMs)
+        },
+        finish(outcome) {
+          idle?.cancel()
+          lifetime?.cancel()
+          calls.delete(abort)
+          running.inc(-1)
+          ended(outcome, (clock.monotonicMs() - startMs) / 1000)
+        },
       }
     }
   }

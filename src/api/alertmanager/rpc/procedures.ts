@@ -1,72 +1,55 @@
 // The procedures: status of the server and its cluster, health checks, and reflection.
 // Source: alertmanager api/connect/status.go, connectrpc.com/grpchealth.
-import { MessageType, type ProtoFile, type RpcMessage } from '../../../../protocols/rpc/schema.ts'
-import { healthFile, reflectionFiles, statusFile } from '../../../../protocols/rpc/files.ts'
+import { timestampFromMs } from '@bufbuild/protobuf/wkt'
+import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect'
 import type { AlertmanagerBackend } from '../backend.ts'
 import type { VersionInfo } from '../status-routes.ts'
-import type { Call } from './calls.ts'
-import { describer } from './reflection.ts'
-import type { Procedure } from './serve.ts'
-import { RpcProblem } from './wire.ts'
+import { reflector, type ReflectionRequest } from './reflection.ts'
 
 const statusService = 'status.v3alpha.StatusService'
+/** HealthCheckResponse.ServingStatus */
+const serving = 1
+/** ClusterStatus.State */
+const clusterStates: Readonly<Record<string, number>> = { disabled: 1, settling: 2, ready: 3 }
 
-export function procedures(backend: AlertmanagerBackend, versionInfo: VersionInfo): readonly Procedure[] {
-  return [
-    procedure(statusFile, 'StatusService', 'GetStatus', () => () => statusOf(backend, versionInfo), { 'Cache-Control': 'no-store' }),
-    procedure(healthFile, 'Health', 'Check', () => health),
-    procedure(healthFile, 'Health', 'Watch', (call) => (message) => watch(health(message), call)),
-    ...reflectionFiles.map((file) => procedure(file, 'ServerReflection', 'ServerReflectionInfo', () => describer([statusService]))),
-  ]
-}
-
-function procedure(
-  file: ProtoFile,
-  service: string,
-  name: string,
-  open: Procedure['open'],
-  headers?: Readonly<Record<string, string>>,
-): Procedure {
-  const { input, output, clientStream, serverStream, readsOnly = false } = file.services[service]![name]!
+/** The implementations by the names of their methods. @param touch is called for each message of a stream. */
+export function procedures(backend: AlertmanagerBackend, versionInfo: VersionInfo, touch: () => void): Readonly<Record<string, unknown>> {
   return {
-    service: `${file.package}.${service}`,
-    name,
-    kind: clientStream === true ? 'both' : serverStream === true ? 'replies' : 'unary',
-    readsOnly,
-    input: new MessageType(file, input),
-    output: new MessageType(file, output),
-    ...(headers !== undefined && { headers }),
-    open,
+    GetStatus(_: object, { responseHeader }: HandlerContext) {
+      responseHeader.set('Cache-Control', 'no-store')
+      return { status: statusOf(backend, versionInfo) }
+    },
+    Check: health,
+    /** Sends the state once, because it never changes, and then nothing until the call ends. */
+    async *Watch(request: Readonly<{ service: string }>, { signal }: HandlerContext) {
+      touch()
+      yield health(request)
+      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+      throw signal.reason
+    },
+    async *ServerReflectionInfo(requests: AsyncIterable<ReflectionRequest>, { signal }: HandlerContext) {
+      const respond = reflector([statusService])
+      for await (const request of requests) {
+        signal.throwIfAborted()
+        touch()
+        yield respond(request)
+      }
+    },
   }
 }
 
-function health({ service = '' }: RpcMessage): RpcMessage {
-  if (service !== '' && service !== statusService) throw new RpcProblem('not_found', `unknown service ${service as string}`)
-  return { status: 'SERVING_STATUS_SERVING' }
+function health({ service }: Readonly<{ service: string }>): object {
+  if (service !== '' && service !== statusService) throw new ConnectError(`unknown service ${service}`, Code.NotFound)
+  return { status: serving }
 }
 
-/** Sends the state once, because it never changes, and then nothing until the call ends. */
-async function* watch(state: RpcMessage, { ended }: Call): AsyncGenerator<RpcMessage> {
-  yield state
-  await ended
-}
-
-const states: Readonly<Record<string, string>> = { disabled: 'STATE_DISABLED', settling: 'STATE_SETTLING', ready: 'STATE_READY' }
-
-function statusOf({ configYaml, peer, startedMs }: AlertmanagerBackend, versionInfo: VersionInfo): RpcMessage {
+function statusOf({ configYaml, peer, startedMs }: AlertmanagerBackend, versionInfo: VersionInfo): object {
   const isAlone = peer.status() === 'disabled'
   const peers = isAlone ? [] : [...peer.members()].sort((a, b) => (a.name < b.name ? -1 : 1))
-  const { version, revision, branch, buildUser, buildDate, goVersion } = versionInfo
   return {
-    status: {
-      versionInfo: { version, revision, branch, buildUser, buildDate, goVersion },
-      config: { original: configYaml },
-      cluster: {
-        name: isAlone ? '' : peer.name,
-        state: states[peer.status()] ?? 'STATE_UNSPECIFIED',
-        peers: peers.map(({ name, address }) => ({ name, address })),
-      },
-      startTime: { seconds: Math.floor(startedMs / 1000), nanos: Math.floor((startedMs % 1000) * 1e6) },
-    },
+    versionInfo,
+    config: { original: configYaml },
+    cluster: { name: isAlone ? '' : peer.name, state: clusterStates[peer.status()], peers },
+    startTime: timestampFromMs(Math.floor(startedMs)),
   }
 }

@@ -1,52 +1,46 @@
 // Server reflection, which describes procedures and messages to clients such as grpcurl.
 // Spec: github.com/grpc/grpc/blob/master/doc/server-reflection.md. Source: connectrpc.com/grpcreflect.
-import { describedFiles } from '../../../../protocols/rpc/files.ts'
-import { descriptorOf, type ProtoFile, type RpcMessage } from '../../../../protocols/rpc/schema.ts'
-import { RpcProblem } from './wire.ts'
+import { toBinary } from '@bufbuild/protobuf'
+import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import { Code, ConnectError } from '@connectrpc/connect'
+import { registryOf } from '../../../../protocols/rpc/descriptors.ts'
+import { describedFiles, type ProtoFile } from '../../../../protocols/rpc/files.ts'
 
-const notFound = 'proto: not found'
+export type ReflectionRequest = Readonly<{ host: string; messageRequest: Readonly<{ case?: string; value?: unknown }> }>
 
-/** Answers the requests of one stream. Imported files that were already sent are omitted. */
-export function describer(services: readonly string[]): (request: RpcMessage) => RpcMessage {
+const registry = registryOf(describedFiles)
+const fileBySymbol = new Map<unknown, ProtoFile>(describedFiles.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file] as const)))
+const notFound = { case: 'errorResponse', value: { errorCode: Code.NotFound, errorMessage: 'proto: not found' } }
+
+/** Responds to the requests of one stream. Imported files that were already sent are omitted. */
+export function reflector(services: readonly string[]): (request: ReflectionRequest) => object {
   const sent = new Set<ProtoFile>()
-  const describe = (file: ProtoFile | undefined): RpcMessage => {
-    if (file === undefined) return { errorResponse: { errorCode: 5, errorMessage: notFound } }
+  const describe = (file: ProtoFile | undefined): object => {
+    if (file === undefined) return notFound
     const files = [file, ...file.imports.filter((imported) => !sent.has(imported))]
     for (const one of files) sent.add(one)
-    return { fileDescriptorResponse: { fileDescriptorProto: files.map(descriptorOf) } }
+    const fileDescriptorProto = files.map(({ name }) => toBinary(FileDescriptorProtoSchema, registry.getFile(name)!.proto))
+    return { case: 'fileDescriptorResponse', value: { fileDescriptorProto } }
   }
-  const answer = (request: RpcMessage): RpcMessage => {
-    const { fileByFilename, fileContainingSymbol, fileContainingExtension, allExtensionNumbersOfType, listServices } = request
-    if (listServices !== undefined) return { listServicesResponse: { service: services.map((name) => ({ name })) } }
-    if (fileByFilename !== undefined) return describe(describedFiles.find(({ name }) => name === fileByFilename))
-    if (fileContainingSymbol !== undefined) return describe(fileOf(fileContainingSymbol as string))
+  const respond = ({ case: kind, value }: ReflectionRequest['messageRequest']): object => {
+    if (kind === 'listServices') return { case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } }
+    if (kind === 'fileByFilename') return describe(describedFiles.find(({ name }) => name === value))
+    if (kind === 'fileContainingSymbol') return describe(fileBySymbol.get(value))
     // there are no extensions
-    if (fileContainingExtension !== undefined) return describe(undefined)
-    if (allExtensionNumbersOfType === undefined) throw new RpcProblem('invalid_argument', 'invalid MessageRequest: <nil>')
-    return fileOf(allExtensionNumbersOfType as string) === undefined
-      ? describe(undefined)
-      : { allExtensionNumbersResponse: { baseTypeName: allExtensionNumbersOfType } }
+    if (kind === 'fileContainingExtension') return notFound
+    if (kind === undefined) throw new ConnectError('invalid MessageRequest: <nil>', Code.InvalidArgument)
+    return fileBySymbol.has(value) ? { case: 'allExtensionNumbersResponse', value: { baseTypeName: value } } : notFound
   }
-  return (request) => ({ validHost: request['host'], originalRequest: request, ...answer(request) })
+  return (request) => ({ validHost: request.host, originalRequest: request, messageResponse: respond(request.messageRequest) })
 }
 
-/** The file that declares this service, method, message, field, enum or enum value. */
-function fileOf(symbol: string): ProtoFile | undefined {
-  return describedFiles.find((file) => symbolsOf(file).has(symbol))
-}
-
-const known = new Map<ProtoFile, ReadonlySet<string>>()
-
-function symbolsOf(file: ProtoFile): ReadonlySet<string> {
-  const before = known.get(file)
-  if (before !== undefined) return before
+/** The full names of a file's services, methods, messages, fields, enums and enum values. */
+function symbolsOf(file: ProtoFile): string[] {
   const names = [
     ...Object.entries(file.messages).flatMap(([name, fields]) => [name, ...Object.keys(fields).map((field) => `${name}.${field}`)]),
     // enum values are in the scope that contains their enum
     ...Object.entries(file.enums).flatMap(([name, values]) => [name, ...values.map((value) => name.replace(/[^.]+$/, value))]),
     ...Object.entries(file.services).flatMap(([name, methods]) => [name, ...Object.keys(methods).map((method) => `${name}.${method}`)]),
   ]
-  const symbols = new Set(names.map((name) => `${file.package}.${name}`))
-  known.set(file, symbols)
-  return symbols
+  return names.map((name) => `${file.package}.${name}`)
 }

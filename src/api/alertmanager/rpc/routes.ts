@@ -1,35 +1,42 @@
-// Alertmanager's experimental API of remote procedures. Clients of Connect and gRPC-Web use paths below /api/, those of gRPC paths at the root, without the route prefix.
+// Alertmanager's experimental API of remote procedures. Clients of Connect and gRPC-Web use paths below /api/, those of gRPC paths at
+// the root, without the route prefix. The code that serves them is loaded with the first call.
 // Source: alertmanager api/api.go.
+import { servedFiles } from '../../../../protocols/rpc/files.ts'
 import type { MetricsRegistry } from '../../../base/metrics.ts'
 import type { EdgeClock, Route } from '../../edge/routes.ts'
 import type { AlertmanagerBackend } from '../backend.ts'
 import type { VersionInfo } from '../status-routes.ts'
-import { Calls, type RpcLimits } from './calls.ts'
-import { procedures } from './procedures.ts'
-import { procedureHandler } from './serve.ts'
-import { grpcStatus, RpcProblem } from './wire.ts'
+import { callLimiter, type RpcLimits } from './calls.ts'
 
 /** @param closing aborts when the server begins to stop. */
 export function rpcRoutes(
   backend: AlertmanagerBackend,
   versionInfo: VersionInfo,
-  most: RpcLimits,
+  limits: RpcLimits,
   tools: Readonly<{ clock: EdgeClock; metrics: MetricsRegistry }>,
   closing: AbortSignal,
 ): Readonly<{ web: readonly Route[]; grpc: readonly Route[] }> {
-  const calls = new Calls(most, tools, closing)
-  const web = procedures(backend, versionInfo).map((procedure): Route => {
-    const path = `/${procedure.service}/${procedure.name}`
-    return {
-      methods: procedure.readsOnly ? ['GET', 'POST'] : ['POST'],
-      readsOnly: procedure.readsOnly,
-      path: `/api${path}`,
-      label: path,
-      handler: procedureHandler(procedure, calls, most),
-      api: true,
-      ownBody: true,
-    }
-  })
+  const limiter = callLimiter(limits, tools, closing)
+  const services = servedFiles.flatMap((file) =>
+    Object.entries(file.services).map(([name, methods]) => [`${file.package}.${name}`, methods] as const),
+  )
+  const web = services.flatMap(([service, methods]) =>
+    Object.entries(methods).map(([name, { serverStream = false, readsOnly = false }]): Route => {
+      const procedure = { service, name, limits, backend, versionInfo, admit: limiter({ service, name, isStream: serverStream }) }
+      return {
+        methods: readsOnly ? ['GET', 'POST'] : ['POST'],
+        readsOnly,
+        path: `/api/${service}/${name}`,
+        label: `/${service}/${name}`,
+        handler: async (request) => {
+          const { serve } = await import('./serve.ts')
+          return (response) => serve(procedure, request, response)
+        },
+        api: true,
+        ownBody: true,
+      }
+    }),
+  )
   const grpc = web.map((route): Route => ({ ...route, methods: ['POST'], path: route.label!, api: false }))
   return { web, grpc: [...grpc, unknownProcedure] }
 }
@@ -40,7 +47,7 @@ const unknownProcedure: Route = {
   label: 'unmatched',
   handler: () => async (response) => {
     response.writeHead(200, { 'Content-Type': 'application/grpc' })
-    response.addTrailers(grpcStatus(new RpcProblem('unimplemented', 'unknown Connect procedure')))
+    response.addTrailers({ 'Grpc-Status': '12', 'Grpc-Message': 'unknown Connect procedure' })
     response.end()
   },
   api: false,

@@ -1,0 +1,59 @@
+// Adjusts errors and headers where Connect's library for JavaScript differs from the one for Go, which Alertmanager uses.
+import { Code, ConnectError } from '@connectrpc/connect'
+import type { UniversalServerResponse } from '@connectrpc/connect/protocol'
+import { quote } from '../../../model/labels.ts'
+import type { ApiRequest } from '../../edge/routes.ts'
+
+/** Checks a unary call of the Connect protocol. @throws ConnectError */
+export function checkUnaryRequest({ method, form, header }: ApiRequest): void {
+  const invalid = (message: string): ConnectError => new ConnectError(message, Code.InvalidArgument)
+  const [name, expected, version] =
+    method === 'GET' ? ['connect', 'v1', form.first('connect')] : ['Connect-Protocol-Version', '1', header('connect-protocol-version')]
+  if (version !== '' && version !== expected) throw invalid(`${name} must be "${expected}": got ${quote(version)}`)
+  if (method === 'GET' && form.all('message').length === 0) throw invalid('missing message parameter')
+  if (method === 'POST' && header('content-length') === '0' && /json/i.test(header('content-type'))) {
+    throw invalid('unmarshal message: zero-length payload is not a valid JSON object')
+  }
+}
+
+const rewordings: readonly (readonly [pattern: RegExp, replacement: string, code: Code])[] = [
+  [/^(?:parse binary:|(?=cannot decode ))\s*/, 'unmarshal message: ', Code.InvalidArgument],
+  [/^protocol error: (?=incomplete envelope|promised )/, '$&', Code.Internal],
+  [/configured readMaxBytes/, 'configured max', Code.ResourceExhausted],
+  [/is larger than configured writeMaxBytes/, 'exceeds sendMaxBytes', Code.ResourceExhausted],
+]
+
+/** Changes the error in place, because the library has no hook for the errors of its own codecs. */
+export function rewordError(error: ConnectError): void {
+  const [pattern, replacement, code] = rewordings.find(([candidate]) => candidate.test(error.rawMessage)) ?? []
+  if (pattern !== undefined) Object.assign(error, { code, rawMessage: error.rawMessage.replace(pattern, replacement!) })
+}
+
+/** @param error of a call that has failed before its first message. */
+export function withGoHeaders(
+  response: UniversalServerResponse,
+  isUnary: boolean,
+  error: ConnectError | null,
+): UniversalServerResponse & { header: Headers } {
+  const header = new Headers(response.header)
+  if (response.status === 415) {
+    const codecs = ['json', 'json; charset=utf-8', 'proto']
+    const types = [isUnary ? '' : 'connect+', 'grpc+', 'grpc-web+'].flatMap((protocol) => codecs.map((codec) => protocol + codec))
+    header.set(
+      'Accept-Post',
+      [...types, 'grpc', 'grpc-web']
+        .map((type) => `application/${type}`)
+        .sort()
+        .join(', '),
+    )
+  }
+  if (error === null) return { ...response, header }
+  // Escapes only what gRPC requires, because some clients do not decode more
+  const message = error.rawMessage.toWellFormed().replace(/[^ -$&-~]/gu, encodeURIComponent)
+  response.trailer?.set('Grpc-Message', message)
+  if (header.get('Content-Type')?.startsWith('application/grpc-web') !== true) return { ...response, header }
+  header.set('Access-Control-Expose-Headers', 'Grpc-Status, Grpc-Message')
+  header.set('Grpc-Status', String(error.code))
+  header.set('Grpc-Message', message)
+  return { status: response.status, header }
+}
