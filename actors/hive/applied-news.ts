@@ -9,7 +9,7 @@ import { tellerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { HiveLog } from './hive-log.ts'
 
-/** `isPartial`: the copy lacks older records, so that it may have taken samples that whole copies refuse. */
+/** `isPartial`: the replica lacks older records, so that it may have taken samples that in-sync replicas refuse. */
 export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean) => void
 type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
 /** `offsets`: shard and offset of each record of one writer, in turn. `refusals` and `partial` name records by their index in `offsets`. */
@@ -63,7 +63,7 @@ export class AppliedNews {
     return tellerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#firstMs[shard]! < tellOnMs
   }
 
-  /** A copy on this node has applied a record. */
+  /** A replica on this node has applied a record. */
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]

@@ -9,12 +9,12 @@ import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { linkBlock } from '../../src/tsdb/block/directory.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
-import { filesBelow } from './copy-maker.ts'
+import { filesBelow } from './replica-fetcher.ts'
 import type { Peers } from './peers.ts'
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
-/** Name by which other nodes fetch these files; copies of shards have random names. */
-export const broughtCopy = 'brought'
+/** Name by which other nodes fetch these files; replicas of shards have random names. */
+export const broughtTransferId = 'brought'
 
 export type BroughtBlocksDependencies = Readonly<{
   peers: Peers
@@ -24,7 +24,7 @@ export type BroughtBlocksDependencies = Readonly<{
   logger: Logger
   dataDirectory: string
   /** Lets other nodes fetch the files. */
-  give: (copy: string, directory: string, files: readonly CopiedFile[]) => void
+  give: (transferId: string, directory: string, files: readonly CopiedFile[]) => void
   /** New blocks are in the data directory. */
   onPlaced: () => Promise<void>
 }>
@@ -43,7 +43,7 @@ export class BroughtBlocks {
     this.#deps = deps
     this.#directory = broughtDirectory(deps.dataDirectory)
     if (!deps.disk.exists(this.#directory)) return
-    deps.give(broughtCopy, this.#directory, this.#files())
+    deps.give(broughtTransferId, this.#directory, this.#files())
     this.#look()
   }
 

@@ -1,7 +1,7 @@
-// Knows until when a copy of a shard has received all records. The servers answer for each log separately, so that an answer for one shard says nothing about
+// Knows until when a replica of a shard has received all records. The servers answer for each log separately, so that an answer for one shard says nothing about
 // another.
 
-/** `end` and `atMs`: the oldest confirmation that the copy has not reached yet. */
+/** `end` and `atMs`: the oldest confirmation that the replica has not reached yet. */
 type Progress = { received: number; completeMs: number; end: number; atMs: number }
 
 export class ConfirmedEnds {
@@ -20,7 +20,7 @@ export class ConfirmedEnds {
     else if (progress.end === Infinity) Object.assign(progress, { end, atMs })
   }
 
-  /** The copy has all records up to `offset`. */
+  /** The replica has all records up to `offset`. */
   receive(shard: number, offset: number): void {
     const progress = this.#of(shard)
     progress.received = offset
@@ -29,7 +29,7 @@ export class ConfirmedEnds {
     progress.end = Infinity
   }
 
-  /** The monotonic time until which the copy has all records; -Infinity if there is none since this start. */
+  /** The monotonic time until which the replica has all records; -Infinity if there is none since this start. */
   completeMs(shard: number): number {
     return this.#of(shard).completeMs
   }

@@ -1,4 +1,4 @@
-// While the NATS servers accept no records, this node sends the records that it keeps on disk to every node with a copy of their shard. Those nodes show them
+// While the NATS servers accept no records, this node sends the records that it keeps on disk to every node with a replica of their shard. Those nodes show them
 // to queries, so that rules continue to work. Each node gets the records in order; those that accumulate while it answers are sent together.
 // A node holds them in memory only. So each request names the record before its first one, and a node that lacks this record gets all of them again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
@@ -139,13 +139,13 @@ export class EarlySender {
     const answer = node === membership.number ? showEarly(workers, request) : peers.ask(node, request, deadlineMs)
     const lacking = ((await answer) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
-    // a node that has refused even the first record has no copy yet, and is asked again later
+    // a node that has refused even the first record has no replica yet, and is asked again later
     const rewound = lacking.filter((shard) => shown.delete(shard))
     return rewound.length > 0 || (bytes > requestBytesMax && !lacking.includes(records.at(-1)!.shard))
   }
 }
 
-/** Has this node's storage workers show records to queries. @returns the shards without a copy, or whose copy lacks a record that `after` names. */
+/** Has this node's storage workers show records to queries. @returns the shards without a replica, or whose replica lacks a record that `after` names. */
 export async function showEarly(workers: EarlySenderDependencies['workers'], { records, after = [] }: EarlyRequest): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(

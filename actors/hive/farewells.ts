@@ -1,5 +1,5 @@
-// Copies keep the series that a node has announced in memory, because it may write to them again. When a node has left the hive and been silent for hours,
-// another one appends an empty record to each shard in its name, as if it had restarted: this ends its old series, at the same offset in all copies.
+// Replicas keep the series that a node has announced in memory, because it may write to them again. When a node has left the hive and been silent for hours,
+// another one appends an empty record to each shard in its name, as if it had restarted: this ends its old series, at the same offset in all replicas.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Log } from '../../cluster/ports.ts'

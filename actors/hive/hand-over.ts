@@ -1,4 +1,4 @@
-// Saves the samples of a copy that followed a log which is not in use any more: those that it received after the logs parted are appended to the current
+// Saves the samples of a replica that followed a log which is not in use any more: those that it received after the logs parted are appended to the current
 // log. Samples that the current log has already change nothing.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../src/model/appender.ts'

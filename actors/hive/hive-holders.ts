@@ -1,6 +1,6 @@
-// Queries to the whole hive: each shard is read from the first living node with a whole copy. That node applies a record before the record's writer gets the
+// Queries to the whole hive: each shard is read from the first living node with an in-sync replica. That node applies a record before the record's writer gets the
 // acknowledgement, so its answer contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
-// are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their copies have all known records.
+// are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their replicas have all known records.
 // Shards without an answer, and samples that this part of the hive may lack, are gaps in the answer (actors/storage-shard/shared/gaps.ts), which the caller receives.
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
@@ -15,8 +15,8 @@ import { firstOf, type Membership } from '../membership/membership.ts'
 import { quietMsMax } from './hive-log.ts'
 import type { Peers } from './peers.ts'
 
-/** This node's own copies, and its knowledge of the logs. */
-export interface OwnCopies {
+/** This node's own replicas, and its knowledge of the logs. */
+export interface OwnReplicas {
   ask<Q, A>(operation: Operation<Q, A>, question: Q, about: Asked, signal?: Cancellation): Promise<A[]>
   /** Offset of the last record this node has written to a shard. */
   written(shard: number): number
@@ -29,7 +29,7 @@ export interface OwnCopies {
   /** This node's knowledge of some shards, and of the hive. */
   look(shards: readonly number[], revision: number): Promise<PeerView>
 }
-/** `isLookedUp`: first request the ends of the logs from the servers. `isPatient`: no other node could answer. `isPartial`: copies without the oldest records may answer. */
+/** `isLookedUp`: first request the ends of the logs from the servers. `isPatient`: no other node could answer. `isPartial`: replicas without the oldest records may answer. */
 export type Asked = Readonly<{
   shards: readonly number[]
   offsets: readonly number[]
@@ -47,9 +47,9 @@ export const settledMs = 10_000
 const againMs = 250
 /** How long an unreachable node is asked only after the others. */
 const silentMs = 10_000
-/** How often an unreachable node is still asked for its knowledge. Otherwise, a node without contact might consider its own copy complete. */
+/** How often an unreachable node is still asked for its knowledge. Otherwise, a node without contact might consider its own replica complete. */
 const lookAgainMs = 5_000
-/** Longer than a node waits for the servers before it answers (copy-answers.ts). */
+/** Longer than a node waits for the servers before it answers (replica-responder.ts). */
 const lookSilentMs = 1_300
 const probeMs = 500
 /** How often the silent nodes of a lost shard are pinged, and how long a query waits for that: a node whose machine is gone takes seconds to fail. */
@@ -65,27 +65,27 @@ type View = Readonly<{
   cutOff: ReadonlySet<number>
   /** Shards whose logs' ends the NATS servers have confirmed. */
   sure: ReadonlySet<number>
-  /** Shards whose logs the servers have lost: another copy may have more records, even that of a node that the table does not name any more. */
+  /** Shards whose logs the servers have lost: another replica may have more records, even that of a node that the table does not name any more. */
   lost: ReadonlySet<number>
   /** Shards whose last records may be known to no node, because both the writer and the node that acknowledged them may have crashed since. */
   forgotten: ReadonlySet<number>
-  /** By shard and node: wall time until which the copy had received all records. */
+  /** By shard and node: wall time until which the replica had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
   /** Shards with records that no reached node may know of. */
   outdated: ReadonlySet<number>
-  /** By node: shards in which its copy lacks records that wait on the disks of their writers. */
+  /** By node: shards in which its replica lacks records that wait on the disks of their writers. */
   lacksKept: ReadonlyMap<number, readonly number[]>
 }>
 
 export class HiveHolders implements SeriesHolders {
   readonly #membership: Membership
-  readonly #own: OwnCopies
+  readonly #own: OwnReplicas
   readonly #peers: Peers
   readonly #clock: Clock
   /** By shard: its first living node, and since when that is so. */
   readonly #firsts: { node: number; sinceMs: number }[] = []
-  /** By shard: the nodes with whole copies, and the wall time at which one last lost its place. The others may have lacked records that it had. */
-  readonly #copies: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
+  /** By shard: the nodes with in-sync replicas, and the wall time at which one last lost its place. The others may have lacked records that it had. */
+  readonly #replicas: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
   readonly #silentUntilMs = new Map<number, number>()
   /** For each node, when it last failed to answer what it knows. */
   readonly #lookedMs = new Map<number, number>()
@@ -95,20 +95,20 @@ export class HiveHolders implements SeriesHolders {
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
 
-  constructor(deps: Readonly<{ membership: Membership; own: OwnCopies; peers: Peers; clock: Clock }>) {
+  constructor(deps: Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>) {
     this.#membership = deps.membership
     this.#own = deps.own
     this.#peers = deps.peers
     this.#clock = deps.clock
     this.#membership.table.rows.forEach(({ ready }, shard) => {
       this.#firsts[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
-      this.#copies[shard] = { ready, droppedMs: -Infinity }
+      this.#replicas[shard] = { ready, droppedMs: -Infinity }
     })
     // a first node that was briefly away must settle again, even if there was no query in the meantime
     this.#membership.onChange(() => {
       for (const shard of this.#firsts.keys()) {
         this.#firstOf(shard)
-        this.#copiesOf(shard)
+        this.#replicasOf(shard)
         if (!this.#isLost(shard)) this.#lost.delete(shard)
       }
     })
@@ -116,7 +116,7 @@ export class HiveHolders implements SeriesHolders {
 
   async askAll<Q, A>(operation: Operation<Q, A>, question: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
     const answers: A[] = []
-    /** Shards that no node with a whole copy answers for. */
+    /** Shards that no node with an in-sync replica answers for. */
     const lost: number[] = []
     let why: PromhiveError | null = null
     const failures = new Map<number, string>()
@@ -195,7 +195,7 @@ export class HiveHolders implements SeriesHolders {
     return gaps.needsWholeRange
   }
 
-  /** Reads shards that no node has whole from living nodes with partial copies. */
+  /** Reads shards that no node has whole from living nodes with partial replicas. */
   async #askPartial<Q, A>(
     lost: readonly number[],
     operation: Operation<Q, A>,
@@ -267,7 +267,7 @@ export class HiveHolders implements SeriesHolders {
     return this.#peers.ask(node, { kind: 'ask', operation: operation.name, question, ...about }, deadlineMs, signal) as Promise<A[]>
   }
 
-  /** Asks all reachable nodes for their knowledge: this node may have missed changes of copies, and the ends of the logs. */
+  /** Asks all reachable nodes for their knowledge: this node may have missed changes of replicas, and the ends of the logs. */
   async #look(shards: readonly number[]): Promise<View> {
     const { table, number } = this.#membership
     const ends = new Map<number, number>()
@@ -325,7 +325,7 @@ export class HiveHolders implements SeriesHolders {
     // the table that was just learned may name more nodes
     const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
     const isOutdated = (shard: number): boolean => {
-      const { ready, droppedMs } = this.#copiesOf(shard)
+      const { ready, droppedMs } = this.#replicasOf(shard)
       return isAnyUnreached || ready.every((node) => (completeMs.get(shard)!.get(node) ?? 0) < droppedMs)
     }
     const isForgotten = (shard: number, i: number): boolean => {
@@ -345,7 +345,7 @@ export class HiveHolders implements SeriesHolders {
     }
   }
 
-  /** Asks nodes whether their copies show the last records that writers keep: a node that has restarted, or could not be reached, gets these a little later. */
+  /** Asks nodes whether their replicas show the last records that writers keep: a node that has restarted, or could not be reached, gets these a little later. */
   async #lacksKept(reached: ReadonlySet<number>, kept: readonly KeptId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
     const ask = async (node: number): Promise<[number, readonly number[]]> => {
@@ -370,8 +370,8 @@ export class HiveHolders implements SeriesHolders {
     for (const shard of shards) {
       const { ready } = membership.table.rows[shard]!
       const unfailed = ready.filter((node) => !failures.has(node))
-      const whole = unfailed.filter((node) => view?.lacksKept.get(node)?.includes(shard) !== true)
-      const left = whole.length > 0 ? whole : unfailed
+      const inSync = unfailed.filter((node) => view?.lacksKept.get(node)?.includes(shard) !== true)
+      const left = inSync.length > 0 ? inSync : unfailed
       const hearing = left.filter((one) => view?.cutOff.has(one) !== true)
       const node = this.#best(hearing.length > 0 ? hearing : left)
       if (node === undefined) {
@@ -395,7 +395,7 @@ export class HiveHolders implements SeriesHolders {
   #best(nodes: readonly number[]): number | undefined {
     const { isCutOff, number } = this.#membership
     const isReached = (node: number): boolean => this.#isReached(node)
-    // this node has no contact and lacks samples that others write: their copies are better
+    // this node has no contact and lacks samples that others write: their replicas are better
     if (isCutOff) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
@@ -405,11 +405,11 @@ export class HiveHolders implements SeriesHolders {
     return this.#clock.monotonicMs() > (this.#silentUntilMs.get(node) ?? -Infinity)
   }
 
-  #copiesOf(shard: number): Readonly<{ ready: readonly number[]; droppedMs: number }> {
-    const known = this.#copies[shard]!
+  #replicasOf(shard: number): Readonly<{ ready: readonly number[]; droppedMs: number }> {
+    const known = this.#replicas[shard]!
     const { ready } = this.#membership.table.rows[shard]!
     const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : this.#clock.nowMs()
-    return (this.#copies[shard] = { ready, droppedMs })
+    return (this.#replicas[shard] = { ready, droppedMs })
   }
 
   #firstOf(shard: number): Readonly<{ node: number; sinceMs: number }> {
@@ -420,9 +420,9 @@ export class HiveHolders implements SeriesHolders {
 
   /** Whether the node may have lost its place in the meantime: if it has just lost contact, it does not know this yet, and others write without it. */
   #mayMove(shard: number, node: number): boolean {
-    const { rows, nodes, copies } = this.#membership.table
+    const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!
-    return learning.length > 0 || ready.length > copies || nodes.find(({ number }) => number === node)?.state === 'draining'
+    return learning.length > 0 || ready.length > replicas || nodes.find(({ number }) => number === node)?.state === 'draining'
   }
 
   #isFirst(shard: number, node: number): boolean {

@@ -1,8 +1,8 @@
 // The shared log as a node of the hive uses it. A record that the NATS servers have not accepted after a second is stored on this node's disk and sent later
 // (spool.ts); shards drop duplicates. A node only reports which records it still needs, and trimming.ts decides what is trimmed.
 //
-// When a new log replaces a lost one, this node sends it the records that no copy has applied. First it announces all its open series, because the
-// copy with which the new log began may lack some.
+// When a new log replaces a lost one, this node sends it the records that no replica has applied. First it announces all its open series, because the
+// replica with which the new log began may lack some.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { appendAll } from '../../src/base/append-all.ts'
@@ -17,13 +17,13 @@ import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '.
 
 const retryMs = 50
 const keepAfterMs = 1_000
-/** If no copy has applied a record within this time after the servers accepted it, they may have lost it. */
+/** If no replica has applied a record within this time after the servers accepted it, they may have lost it. */
 const unheardMs = 2_000
 const fullMs = 30_000
 const unansweredMs = 5_000
 /** A node that has had no answer from the NATS servers for this time does not know whether others have written since. */
 export const quietMsMax = 3_000
-/** How long a writer keeps a record that copies have applied: their nodes write it to disk a little later (received-records.ts). */
+/** How long a writer keeps a record that replicas have applied: their nodes write it to disk a little later (received-records.ts). */
 const freshMs = 10_000
 
 /** A record that this node can send again. `offset` is Infinity if the servers have lost it. */
@@ -47,11 +47,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** By shard: the first record that remote write needs. It needs all records of a shard that is missing here. */
   readonly #kept = new Map<number, number>()
   #isSending = true
-  /** By shard: a second reader of the records that this node's copy receives. */
+  /** By shard: a second reader of the records that this node's replica receives. */
   readonly #listeners = new Map<number, (record: LogRecord) => void>()
-  /** By shard: records of this node that the servers have taken, and no copy has applied yet. */
+  /** By shard: records of this node that the servers have taken, and no replica has applied yet. */
   readonly #unheard: Unheard[][] = []
-  /** By shard: records of this node that copies have applied lately, and may not have on disk yet. */
+  /** By shard: records of this node that replicas have applied lately, and may not have on disk yet. */
   readonly #fresh: Unheard[][] = []
   /** By shard: offset of the last applied record that this node does not keep any more. */
   readonly #forgotten: number[] = []
@@ -61,7 +61,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #announcer: Announcer | null = null
   /** By shard: first offset of the current log. */
   readonly #logs: number[] = []
-  /** Shards to which this node announces its open series again: a new log has replaced theirs, or a copy began in the middle. */
+  /** Shards to which this node announces its open series again: a new log has replaced theirs, or a replica began in the middle. */
   readonly #strange = new Set<number>()
   /** Called when this node needs less of a log than before. */
   onNeeds: () => void = () => {}
@@ -173,7 +173,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (!this.#isWatching) this.#watchLater()
   }
 
-  /** Keeps records that copies have applied until those have them on disk, and forgets older ones. */
+  /** Keeps records that replicas have applied until those have them on disk, and forgets older ones. */
   #refresh(shard: number, applied: readonly Unheard[]): void {
     const fresh = (this.#fresh[shard] ??= [])
     appendAll(fresh, applied)
@@ -252,19 +252,19 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#logs[shard] ?? 1
   }
 
-  /** Announces this node's open series again, for a copy that does not know them. */
+  /** Announces this node's open series again, for a replica that does not know them. */
   announceAgain(shard: number): void {
     this.#strange.add(shard)
   }
 
-  /** Whether copies have applied everything that this node has written to a shard: then none of it is sent again. */
+  /** Whether replicas have applied everything that this node has written to a shard: then none of it is sent again. */
   isSettled(shard: number): boolean {
     const isSettled = (this.#unheard[shard]?.length ?? 0) === 0 && this.#spool!.isSettled(shard)
     if (isSettled) this.#forgotten[shard] = this.#fresh[shard]?.splice(0).at(-1)?.offset ?? this.appliedTo(shard)
     return isSettled
   }
 
-  /** A copy has applied this record of this node, and all before it. */
+  /** A replica has applied this record of this node, and all before it. */
   applied(shard: number, offset: number): void {
     this.#applied[shard] = Math.max(offset, this.#applied[shard] ?? 0)
     const unheard = this.#unheard[shard]
@@ -275,7 +275,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#spool?.applied(shard, offset)
   }
 
-  /** Offset of this node's last record that a copy has applied and that this node could not send again; 0: none. */
+  /** Offset of this node's last record that a replica has applied and that this node could not send again; 0: none. */
   appliedTo(shard: number): number {
     return this.#forgotten[shard] ?? 0
   }
@@ -303,7 +303,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const first = this.#logs[shard]
     const records = announcer.announcementsBefore(shard, Math.floor(sequence / 2))
     for (const [i, record] of records.entries()) {
-      // numbered between this record and the one before: a copy that has this record already drops the announcements, too
+      // numbered between this record and the one before: a replica that has this record already drops the announcements, too
       const outcome = await this.#log.append(shard, record, { publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1) })
       if (outcome.kind !== 'ok') return outcome
     }
@@ -360,7 +360,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#kept.set(shard, offset)
   }
 
-  /** Gives the records that this node's copy of a shard receives to a second reader, too. Returns a function that unsubscribes. */
+  /** Gives the records that this node's replica of a shard receives to a second reader, too. Returns a function that unsubscribes. */
   listen(shard: number, listener: (record: LogRecord) => void): () => void {
     this.#listeners.set(shard, listener)
     return () => void (this.#listeners.get(shard) === listener && this.#listeners.delete(shard))
@@ -393,7 +393,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#log.first(shard)
   }
 
-  /** Keeps on disk what no copy has applied yet, for the next start. The shared log stays open: its opener closes it. */
+  /** Keeps on disk what no replica has applied yet, for the next start. The shared log stays open: its opener closes it. */
   async close(): Promise<void> {
     if (this.#spool === null) return
     await Promise.all(this.#unheard.map((_, shard) => this.#keepUnheard(shard)))

@@ -1,6 +1,6 @@
-// Decides where a copy continues when the NATS servers have lost its log, or when that log is no longer in use. The table contains the current log of each shard. Of the
-// nodes with a whole copy, the one with the most records begins a new log after its last one. Copies with exactly the same records continue there. A node with
-// other records writes the samples that only it has to the new log, and replaces its copy (shard-copies.ts).
+// Decides where a replica continues when the NATS servers have lost its log, or when that log is no longer in use. The table contains the current log of each shard. Of the
+// nodes with an in-sync replica, the one with the most records begins a new log after its last one. Replicas with exactly the same records continue there. A node with
+// other records writes the samples that only it has to the new log, and replaces its replica (shard-replicas.ts).
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -12,7 +12,7 @@ import { logOf, nextLog, type GoneRecords, type TableRow } from '../../protocols
 import type { PeerView } from '../../protocols/bus/peer-message.ts'
 import { lostMs } from '../membership/liveness.ts'
 import type { Membership } from '../membership/membership.ts'
-import type { CopyPlace } from '../storage-shard/main/other-copies.ts'
+import type { ReplicaPosition } from '../storage-shard/main/other-replicas.ts'
 import type { Peers } from './peers.ts'
 
 export type LogChangesDependencies = Readonly<{
@@ -22,32 +22,32 @@ export type LogChangesDependencies = Readonly<{
   random: Pick<Rng, 'next'>
   logger: Logger
   ask: Peers['ask']
-  /** Writes this node's copy to its disk; false if this fails. */
+  /** Writes this node's replica to its disk; false if this fails. */
   save: (shard: number) => Promise<boolean>
-  /** The last record of this node that a copy is known to have applied. */
+  /** The last record of this node that a replica is known to have applied. */
   appliedTo: (shard: number) => number
-  /** Time of the newest sample in this node's copy. */
+  /** Time of the newest sample in this node's replica. */
   newestMs: (shard: number) => Promise<number>
-  /** Whether a copy that ends at this offset was read from a snapshot, and lacks later records that this node had applied. */
+  /** Whether a replica that ends at this offset was read from a snapshot, and lacks later records that this node had applied. */
   isTorn: (shard: number, offset: number) => boolean
-  /** Replaces a copy, because its records differ from those of the current log. */
+  /** Replaces a replica, because its records differ from those of the current log. */
   renew: (shard: number) => void
-  /** Called before the copy continues in the log that begins at `first`. */
+  /** Called before the replica continues in the log that begins at `first`. */
   begins: (shard: number, first: number) => Promise<void>
-  /** The copy now follows another log. */
+  /** The replica now follows another log. */
   joined: (shard: number) => void
 }>
 
 type Waited = Readonly<{ looks: number; waitedMs: number }>
 /** `isBefore`: the table names its node before this one. */
-type OtherPlace = CopyPlace & Readonly<{ isBefore: boolean }>
+type OtherPlace = ReplicaPosition & Readonly<{ isBefore: boolean }>
 type Others = Readonly<{ places: readonly OtherPlace[]; offsets: ReadonlyMap<number, number>; isSilent: boolean }>
 
 const lookEveryMs = 1_000
 /** Servers that have just started may not know all their streams yet. */
 const looksMin = 3
 const askMs = 3_000
-/** How long to wait for a silent node with a copy: it may have more records. */
+/** How long to wait for a silent node with a replica: it may have more records. */
 const silentMsMax = 10_000
 /** How long to wait for a node that has more records but begins no log: it may be cut off from the servers. */
 const idleMsMax = 30_000
@@ -60,8 +60,8 @@ export class LogChanges {
     this.#deps = deps
   }
 
-  /** Resolves with the place where the copy continues, or null if it must be replaced. */
-  async continueLog(shard: number, copy: CopyPlace): Promise<CopyPlace | null> {
+  /** Resolves with the place where the replica continues, or null if it must be replaced. */
+  async continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
     for (let looks = 1; !this.#stopped; looks++) {
@@ -70,7 +70,7 @@ export class LogChanges {
         sinceMs = clock.monotonicMs()
       }
       try {
-        const next = await this.#look(shard, copy, { looks, waitedMs: clock.monotonicMs() - sinceMs })
+        const next = await this.#look(shard, replica, { looks, waitedMs: clock.monotonicMs() - sinceMs })
         if (next !== undefined) return next
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
@@ -82,12 +82,12 @@ export class LogChanges {
   }
 
   /** Like `continueLog`, but resolves with undefined if this is not known yet. */
-  async #look(shard: number, copy: CopyPlace, { looks, waitedMs }: Waited): Promise<CopyPlace | null | undefined> {
+  async #look(shard: number, replica: ReplicaPosition, { looks, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
-    if (first !== copy.log && base === copy.offset) {
+    if (first !== replica.log && base === replica.offset) {
       await log.restart(shard, first)
       await begins(shard, first)
       clock.after(0, () => joined(shard))
@@ -95,44 +95,47 @@ export class LogChanges {
     }
     if (looks === 0) return undefined
     const others = await this.#others(shard, row)
-    const isThere = await this.#isThere(shard, first, first === copy.log ? [copy, ...others.places] : others.places)
-    if (isThere && first === copy.log) return copy
+    const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.places] : others.places)
+    if (isThere && first === replica.log) return replica
     if (looks < looksMin) return undefined
     if (isThere && others.places.some((one) => one.log === first)) {
       renew(shard)
       return null
     }
     // of the nodes with the most records, the one that the table names first begins the log
-    const isBehind = others.places.some(({ offset, isBefore }) => offset > copy.offset || (offset === copy.offset && isBefore))
+    const isBehind = others.places.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
     const isWaiting = (others.isSilent && waitedMs < silentMsMax) || (isBehind && waitedMs < idleMsMax)
-    // If no node with a whole copy returns, a copy that was to be replaced is the best one left. A partial copy may not begin a log: whole copies that
+    // If no node with an in-sync replica returns, a replica that was to be replaced is the best one left. A partial replica may not begin a log: in-sync replicas that
     // return later would be dropped, and the records from before its beginning would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
     const isLeft = row.ready.includes(membership.number) || (!isPartial && others.places.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
-    // the new log does not have the records that this copy begins it with
+    // the new log does not have the records that this replica begins it with
     if (!(await save(shard)) && waitedMs < 2 * idleMsMax) return undefined
-    const gone = await this.#gone(shard, row, copy, isThere ? (base ?? 0) : 0)
-    // other nodes may have more records: those that do not answer, those with partial copies, which continued while all whole ones were away, and
-    // those that have yet to drop a copy
-    const hasMore = (node: number): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > copy.offset
+    const gone = await this.#gone(shard, row, replica, isThere ? (base ?? 0) : 0)
+    // other nodes may have more records: those that do not answer, those with partial replicas, which continued while all in-sync ones were away, and
+    // those that have yet to drop a replica
+    const hasMore = (node: number): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     if (isThere && base !== undefined)
-      await membership.changeLogs!(shard, (newest) => withBase(newest, membership.number, { first, base: copy.offset, gone, owed }))
+      await membership.changeLogs!(shard, (newest) => withBase(newest, membership.number, { first, base: replica.offset, gone, owed }))
     else {
-      const next = { first: nextLog(Math.max(copy.offset, first), random.next()), base: copy.offset, gone, owed }
+      const next = { first: nextLog(Math.max(replica.offset, first), random.next()), base: replica.offset, gone, owed }
       await membership.changeLogs!(shard, (newest) => withNewLog(newest, membership.number, first, next))
     }
-    logger.warn({ shard, behind: copy.offset }, 'The servers have lost the log of a shard: a new one begins after the records of this node')
+    logger.warn(
+      { shard, behind: replica.offset },
+      'The servers have lost the log of a shard: a new one begins after the records of this node',
+    )
     return undefined
   }
 
   /**
-   * The permanently lost records. Each living node knows the last of its own records that a copy had applied.
+   * The permanently lost records. Each living node knows the last of its own records that a replica had applied.
    * @param base the offset after which the current log began: only records up to there can be lost; 0 if the log itself is lost.
    */
-  async #gone(shard: number, row: TableRow, { offset }: CopyPlace, base: number): Promise<GoneRecords | undefined> {
+  async #gone(shard: number, row: TableRow, { offset }: ReplicaPosition, base: number): Promise<GoneRecords | undefined> {
     const { membership, clock, ask, appliedTo, newestMs, isTorn } = this.#deps
     const { table, number } = membership
     const others = table.nodes.filter((node) => node.state !== 'left' && node.number !== number && membership.isAlive(node.number))
@@ -146,8 +149,8 @@ export class LogChanges {
     }) // prettier-ignore
   }
 
-  /** Whether the current log reaches as far as each of its copies, and still has the next record for each. */
-  async #isThere(shard: number, log: number, places: readonly CopyPlace[]): Promise<boolean> {
+  /** Whether the current log reaches as far as each of its replicas, and still has the next record for each. */
+  async #isThere(shard: number, log: number, places: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
     const offsets = places.flatMap((one) => (one.log === log ? [one.offset] : []))
     return (
@@ -155,7 +158,7 @@ export class LogChanges {
     )
   }
 
-  /** How far the whole copies of other nodes are. `offsets`: by node, with partial copies and those that the table no longer names. */
+  /** How far the in-sync replicas of other nodes are. `offsets`: by node, with partial replicas and those that the table no longer names. */
   async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, ask } = this.#deps
     const { number, table } = membership
@@ -167,7 +170,7 @@ export class LogChanges {
       const place = view.places?.[0]
       if (place !== undefined && place !== null) offsets.set(node, place.offset)
       if (!ready.includes(node)) return
-      // a node that has just started may not have opened its copy yet; older versions do not say
+      // a node that has just started may not have opened its replica yet; older versions do not say
       if (place === null) isSilent = true
       else if (place !== undefined) places.push({ ...place, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
@@ -182,11 +185,11 @@ export class LogChanges {
   }
 }
 
-/** The last offset up to which a copy has the same records as the current log. */
-export function sharedUntil(row: TableRow, { log, offset }: CopyPlace): number {
+/** The last offset up to which a replica has the same records as the current log. */
+export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): number {
   if (log === logOf(row)) return offset
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   const at = logs.findIndex(({ first }) => first === log)
-  // the table does not know this log: all records of the copy may be new
+  // the table does not know this log: all records of the replica may be new
   return at < 0 ? 0 : Math.min(offset, logs[at + 1]!.base)
 }

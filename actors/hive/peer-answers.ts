@@ -4,19 +4,19 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
-import type { AdminOrder, CopiedFile, PeerRequest, ShardCopy, WindowRequest } from '../../protocols/bus/peer-message.ts'
+import type { AdminOrder, CopiedFile, PeerRequest, FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { operations, type Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { showEarly } from './early-sender.ts'
-import { filesBelow } from './copy-maker.ts'
-import type { OwnCopies } from './hive-holders.ts'
-import type { ShardCopies } from './shard-copies.ts'
+import { filesBelow } from './replica-fetcher.ts'
+import type { OwnReplicas } from './hive-holders.ts'
+import type { ShardReplicas } from './shard-replicas.ts'
 
 export type PeerAnswersDependencies = Readonly<{
   workers: StorageWorkers
-  copies: Pick<ShardCopies, 'isInUse'>
-  own: OwnCopies
+  replicas: Pick<ShardReplicas, 'isInUse'>
+  own: OwnReplicas
   disk: Disk
   clock: Clock
   random: Random
@@ -40,7 +40,7 @@ const askable = new Map<string, Operation<unknown, unknown>>(
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
-/** Files for another node's copy are removed if it has not read them for this time. */
+/** Files for another node's replica are removed if it has not read them for this time. */
 const forgottenMs = 600_000
 
 export class PeerAnswers {
@@ -55,8 +55,8 @@ export class PeerAnswers {
   }
 
   /** Lets other nodes read these files, for as long as the directory exists. */
-  give(copy: string, directory: string, files: readonly CopiedFile[]): void {
-    this.#given.set(copy, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
+  give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
+    this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
   }
 
   get #root(): string {
@@ -77,7 +77,7 @@ export class PeerAnswers {
         await this.#deps.obey(request)
         return null
       case 'copy':
-        return this.#copy(request.shard)
+        return this.#transferShard(request.shard)
       case 'window':
         return this.window(request)
       case 'read':
@@ -99,18 +99,18 @@ export class PeerAnswers {
     }
   }
 
-  async #copy(shard: number): Promise<ShardCopy> {
-    const { workers, copies } = this.#deps
-    if (!copies.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
+  async #transferShard(shard: number): Promise<FileTransfer> {
+    const { workers, replicas } = this.#deps
+    if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)
-    return { ...(await this.#newCopy((directory) => workers.askOwner(shard, operations.linkShard, { shard, directory }))), until }
+    return { ...(await this.#newTransfer((directory) => workers.askOwner(shard, operations.linkShard, { shard, directory }))), until }
   }
 
   /** Writes all samples of some shards in a window as blocks. */
-  window({ shards, startMs, endMs }: WindowRequest): Promise<ShardCopy> {
+  window({ shards, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsKept } = this.#deps
     if (recordsKept() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsKept()} records of this node wait for the NATS servers`)
-    return this.#newCopy(async (directory) => {
+    return this.#newTransfer(async (directory) => {
       if (shards.length === 0) return []
       const about = { shards, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
       await own.ask(operations.writeWindow, { directory, startMs, endMs }, about)
@@ -118,27 +118,28 @@ export class PeerAnswers {
     })
   }
 
-  /** Moves the files of a copy to another directory of this node. */
-  take(copy: string, directory: string): void {
-    this.#deps.disk.rename(this.#given.get(copy)!.directory, directory)
-    this.#given.delete(copy)
+  /** Moves the files of a replica to another directory of this node. */
+  take(transferId: string, directory: string): void {
+    this.#deps.disk.rename(this.#given.get(transferId)!.directory, directory)
+    this.#given.delete(transferId)
   }
 
-  async #newCopy(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<ShardCopy> {
+  async #newTransfer(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<FileTransfer> {
     const { disk, random, clock } = this.#deps
-    for (const [copy, { usedMs }] of this.#given) if (clock.monotonicMs() - usedMs > forgottenMs) this.#release(copy)
-    const copy = Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('')
-    const directory = `${this.#root}/${copy}`
+    for (const [transferId, { usedMs }] of this.#given) if (clock.monotonicMs() - usedMs > forgottenMs) this.#release(transferId)
+    const transferId = Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('')
+    const directory = `${this.#root}/${transferId}`
     makeDurableDirectory(disk, directory)
     const files = await write(directory)
-    this.#given.set(copy, { directory, names: new Set(files.map(({ name }) => name)), usedMs: clock.monotonicMs() })
-    return { copy, files }
+    this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: clock.monotonicMs() })
+    return { copy: transferId, files }
   }
 
-  #read({ copy, name, position, bytesMax }: Extract<PeerRequest, { kind: 'read' }>): Uint8Array {
+  #read({ copy: transferId, name, position, bytesMax }: Extract<PeerRequest, { kind: 'read' }>): Uint8Array {
     const { disk, clock } = this.#deps
-    const given = this.#given.get(copy)
-    if (given === undefined || !given.names.has(name)) throw new PromhiveError('NOT_FOUND', `the copy has no file ${name}`, { copy })
+    const given = this.#given.get(transferId)
+    if (given === undefined || !given.names.has(name))
+      throw new PromhiveError('NOT_FOUND', `the copy has no file ${name}`, { copy: transferId })
     given.usedMs = Math.max(given.usedMs, clock.monotonicMs())
     const file = disk.open(`${given.directory}/${name}`, 'read')
     try {
@@ -149,10 +150,10 @@ export class PeerAnswers {
     }
   }
 
-  #release(copy: string): void {
-    const given = this.#given.get(copy)
+  #release(transferId: string): void {
+    const given = this.#given.get(transferId)
     if (given === undefined) return
-    this.#given.delete(copy)
+    this.#given.delete(transferId)
     this.#deps.disk.remove(given.directory)
   }
 }

@@ -1,4 +1,4 @@
-// Keeps on this node's disk the records that its copies have received since their newest snapshots. The NATS servers have them too, but may lose them while
+// Keeps on this node's disk the records that its replicas have received since their newest snapshots. The NATS servers have them too, but may lose them while
 // all nodes with a shard are down. New records are written together ten times a second at most, which costs next to nothing.
 //
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
@@ -77,7 +77,7 @@ export class ReceivedRecords {
     return lasts
   }
 
-  /** Stores a record that has arrived for the copy of a shard. Copies its bytes. */
+  /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
   take(shard: number, { offset, publisher, sequence, bytes }: LogRecord): void {
     // after a restart, of the node or of a worker, some records are read again
     if (offset <= (this.#lasts.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
@@ -190,7 +190,7 @@ export class ReceivedRecords {
     }
   }
 
-  /** Forgets a shard whose copy is gone: a later copy may begin at another offset. */
+  /** Forgets a shard whose replica is gone: a later replica may begin at another offset. */
   forget(shard: number): void {
     this.saved(shard, Infinity)
     this.#saved.delete(shard)

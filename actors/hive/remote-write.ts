@@ -1,4 +1,4 @@
-// `remote_write` on a node of a hive: a sender for each shard of which it has a copy, and the metadata of its own targets.
+// `remote_write` on a node of a hive: a sender for each shard of which it has a replica, and the metadata of its own targets.
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { Timer } from '../../src/ports/clock.ts'
@@ -102,7 +102,7 @@ export class HiveRemoteWrite {
     return known === null ? null : encodeSent(known)
   }
 
-  /** Called when this node's copy of a shard continues in a log that begins at `first`. Stores the series that the refs stand for there, so that sending can begin there. */
+  /** Called when this node's replica of a shard continues in a log that begins at `first`. Stores the series that the refs stand for there, so that sending can begin there. */
   async begins(shard: number, first: number): Promise<void> {
     if (this.#senders.length === 0) return
     const base = await this.#deps.workers.askOwner(shard, operations.announced, { shard })

@@ -1,4 +1,4 @@
-// The log of one shard, for remote write. The newest records of this node's copy stay in memory, so a sender without a backlog does not
+// The log of one shard, for remote write. The newest records of this node's replica stay in memory, so a sender without a backlog does not
 // use the NATS servers; one with a backlog reads from them.
 import type { LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'

@@ -1,4 +1,4 @@
-// Remote write of one shard, on a node with a copy of it. The first living node with a copy sends the shard's samples; the others store everything that they need to
+// Remote write of one shard, on a node with a replica of it. The first living node with a replica sends the shard's samples; the others store everything that they need to
 // continue at any point where the sender stops. A base contains the series that the refs stand for at an offset.
 //
 //   standing by ──first of the shard, and no other sender──▶ sending ──no longer the first, or no contact──▶ hands over ──▶ standing by
@@ -56,16 +56,16 @@ type State =
   /** This node is the first one of the shard, but another node may still be sending. */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; places: SentPlaces; log: SentLog }>
-  /** This node has no copy of the shard. */
+  /** This node has no replica of the shard. */
   | Readonly<{ kind: 'away'; sinceMs: number }>
 
 export type SenderView = Readonly<{
   isSending: boolean
   /** Another node has taken over from this one. */
   isLost: boolean
-  /** This node has an open copy of the shard. */
+  /** This node has an open replica of the shard. */
   isHeld: boolean
-  /** This node is the first living one with a copy. */
+  /** This node is the first living one with a replica. */
   isFirst: boolean
   /** Whether this node has no contact to the servers. */
   isCutOff: boolean
@@ -152,7 +152,7 @@ export class ShardSender {
   async #look(): Promise<void> {
     const { shard, membership, workers, log, remoteWrite } = this.#deps
     if (this.#isStopped) return
-    // a copy that is being opened has applied nothing yet
+    // a replica that is being opened has applied nothing yet
     const isHeld = workers.holds(shard) && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
     const state = this.#state
     const isSending = state.kind === 'sending'
@@ -176,7 +176,7 @@ export class ShardSender {
     }
   }
 
-  /** Removes the bases of a shard of which this node no longer has a copy, but only after a while, because other nodes may still request them. */
+  /** Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other nodes may still request them. */
   #forgetLater(nowMs: number): void {
     const { shard, file } = this.#deps
     if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < forgetMs) return
@@ -312,7 +312,7 @@ export class ShardSender {
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
     for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
-      // nodes with a copy are asked even if they seem dead, because this node may not have received their beats yet
+      // nodes with a replica are asked even if they seem dead, because this node may not have received their beats yet
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
       try {
         const base = (await ask(node, { kind: 'base', shard, before: needed }, baseDeadlineMs)) as Base | null

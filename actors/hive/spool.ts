@@ -1,5 +1,5 @@
 // Stores the records that this node writes while the NATS servers are unavailable on its disk, and sends them in order afterwards. Some are sent twice,
-// because an answer was lost or the node has restarted; their shard drops the duplicates. A record is kept until a copy has applied it, because the servers
+// because an answer was lost or the node has restarted; their shard drops the duplicates. A record is kept until a replica has applied it, because the servers
 // may lose records that they have accepted.
 //
 //   kept log   │ applied │ taken by the servers │ to be sent │
@@ -31,7 +31,7 @@ const lateWindowMs = 7 * 86_400_000
 
 /** One shard's place in the kept log. */
 type Place = {
-  /** The last record that the servers have taken, and the last one that a copy has applied. */
+  /** The last record that the servers have taken, and the last one that a replica has applied. */
   sent: number
   applied: number
   /** Number of records that are being written to the kept log, to be sent later. */
@@ -83,7 +83,7 @@ export class Spool {
     return this.#places[shard]!.sent < this.#deps.log.end(shard)
   }
 
-  /** Whether copies have applied all that was kept of a shard. */
+  /** Whether replicas have applied all that was kept of a shard. */
   isSettled(shard: number): boolean {
     return this.#places[shard]!.applied === this.#deps.log.end(shard)
   }
@@ -126,17 +126,17 @@ export class Spool {
     return outcome
   }
 
-  /** The last acknowledged record of a shard, unless copies have applied all. */
+  /** The last acknowledged record of a shard, unless replicas have applied all. */
   async newest(shard: number): Promise<RecordId | null> {
     return this.isSettled(shard) ? null : this.#places[shard]!.newest
   }
 
-  /** The records after an offset of the kept log that no copy has applied. */
+  /** The records after an offset of the kept log that no replica has applied. */
   unapplied(shard: number, after: number): AsyncIterable<LogRecord> {
     return this.#deps.log.read(shard, Math.max(after, this.#places[shard]!.applied) + 1)
   }
 
-  /** A copy has applied this record of the shared log, and all before it. */
+  /** A replica has applied this record of the shared log, and all before it. */
   applied(shard: number, offset: number): void {
     const place = this.#places[shard]!
     const { taken } = place
@@ -146,7 +146,7 @@ export class Spool {
     this.#deps.log.trim(shard, place.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
   }
 
-  /** The servers have lost the log of a shard: records that no copy has applied are sent to the new one. */
+  /** The servers have lost the log of a shard: records that no replica has applied are sent to the new one. */
   again(shard: number): void {
     const place = this.#places[shard]!
     place.sent = place.applied

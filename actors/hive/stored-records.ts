@@ -1,4 +1,4 @@
-// Creates records for remote write that replace those of a lost log, from the samples in this node's copy of the shard. Each contains the samples of one second,
+// Creates records for remote write that replace those of a lost log, from the samples in this node's replica of the shard. Each contains the samples of one second,
 // which its offset identifies, so that any node can continue from there. These offsets are before those of the log that has replaced the lost one.
 import type { LogRecord } from '../../cluster/ports.ts'
 import { offsetsPerLog } from '../../protocols/bus/cluster-table.ts'

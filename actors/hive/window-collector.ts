@@ -1,19 +1,19 @@
-// Collects the samples of all shards in one window, for the upload to a bucket. Each shard is read from one node with a whole copy, which writes its samples in
+// Collects the samples of all shards in one window, for the upload to a bucket. Each shard is read from one node with an in-sync replica, which writes its samples in
 // the window to a block.
 import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
-import type { ShardCopy, WindowRequest } from '../../protocols/bus/peer-message.ts'
+import type { FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
-import type { CopyMaker } from './copy-maker.ts'
+import type { ReplicaFetcher } from './replica-fetcher.ts'
 import type { PeerAnswers } from './peer-answers.ts'
 import type { Peers } from './peers.ts'
 
 export type WindowCollectorDependencies = Readonly<{
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
   peers: Pick<Peers, 'ask'>
-  maker: Pick<CopyMaker, 'fetchGiven'>
+  fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
   /** What this node gives itself. */
   own: Pick<PeerAnswers, 'window' | 'take'>
   disk: Disk
@@ -29,7 +29,7 @@ const deadlineMs = 1_800_000
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
   directory: string,
-  { membership, peers, maker, own, disk }: WindowCollectorDependencies,
+  { membership, peers, fetcher, own, disk }: WindowCollectorDependencies,
 ): Promise<string[]> {
   disk.remove(directory)
   makeDurableDirectory(disk, directory)
@@ -37,21 +37,21 @@ export async function collectWindow(
   for (const [node, shards] of sharesOf(membership, startMs)) {
     const request: WindowRequest = { kind: 'window', shards, startMs, endMs }
     const place = `${directory}/${node}`
-    let files: ShardCopy['files']
+    let files: FileTransfer['files']
     if (node === membership.number) {
-      const copy = await own.window(request)
-      own.take(copy.copy, place)
-      files = copy.files
+      const transfer = await own.window(request)
+      own.take(transfer.copy, place)
+      files = transfer.files
     } else {
-      const copy = (await peers.ask(node, request, deadlineMs)) as ShardCopy | null | undefined
+      const transfer = (await peers.ask(node, request, deadlineMs)) as FileTransfer | null | undefined
       // nodes with an older version do not know this request
-      if (!copy) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
+      if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
       try {
-        await maker.fetchGiven(node, copy, place)
+        await fetcher.fetchGiven(node, transfer, place)
       } finally {
-        await peers.ask(node, { kind: 'release', copy: copy.copy }, deadlineMs).catch(() => {})
+        await peers.ask(node, { kind: 'release', copy: transfer.copy }, deadlineMs).catch(() => {})
       }
-      files = copy.files
+      files = transfer.files
     }
     appendAll(found, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
   }

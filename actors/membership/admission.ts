@@ -38,7 +38,7 @@ export class Admission {
   }
 }
 
-/** Whether a node has a copy or work. Only admitted nodes plan, so such a node is known. */
+/** Whether a node has a replica or work. Only admitted nodes plan, so such a node is known. */
 function isPlaced({ rows, work }: ClusterTable, node: number): boolean {
   return work.includes(node) || rows.some(({ ready, learning, partial = [] }) => [...ready, ...learning, ...partial].includes(node))
 }

@@ -9,7 +9,7 @@ import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
-import { TableCopy } from './table-copy.ts'
+import { LocalTable } from './local-table.ts'
 
 export type MembershipOptions = Readonly<{
   /** ‹data›/promhive. */
@@ -24,7 +24,7 @@ export type MembershipOptions = Readonly<{
   reachedBy?: () => ReachedBy
   /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
   setDataAside: (() => Promise<void>) | null
-  /** Shards, and copies of each, of a hive that this node founds. */
+  /** Shards, and replicas of each, of a hive that this node founds. */
   shards: number
   copies: number
   /** Number of slots for work; default: as many as 64 nodes need. */
@@ -44,21 +44,21 @@ const nodesMax = 64
 export async function join(
   options: MembershipOptions,
   deps: MembershipDependencies,
-): Promise<Readonly<{ number: number; copy: TableCopy }>> {
+): Promise<Readonly<{ number: number; localTable: LocalTable }>> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
   const known = readIdentity(deps.disk, directory)
-  const copy = new TableCopy({ ...deps, path: `${directory}/table.json` }, known !== null)
+  const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, known !== null)
   if (known !== null && known.called !== options.hive)
     throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
   let found: ClusterTable | null
   try {
-    found = await untilAvailable(deps, () => copy.refresh(), known !== null && copy.table !== null ? 0 : joinDeadlineMs)
+    found = await untilAvailable(deps, () => localTable.refresh(), known !== null && localTable.table !== null ? 0 : joinDeadlineMs)
   } catch (thrown) {
     // a member continues with its stored table
-    if (known === null || copy.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+    if (known === null || localTable.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
     deps.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
-    return { number: known.number, copy }
+    return { number: known.number, localTable }
   }
   if (known !== null && found !== null && found.hive !== known.hive)
     throw new PromhiveError(
@@ -67,28 +67,32 @@ export async function join(
         'If a new node has founded that hive, see "A new node on empty servers" in docs/hive.md',
     )
   // a member continues as if the servers were unavailable, until it is known that the hive does not use other servers
-  if (found === null && known !== null && copy.table !== null) return { number: known.number, copy }
+  if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable }
   if (found === null && (await isAnybodyHere(deps))) {
     deps.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
-    found = await untilAvailable(deps, async () => (await copy.refresh()) ?? fail('they have lost the table of the hive'), joinDeadlineMs)
+    found = await untilAvailable(
+      deps,
+      async () => (await localTable.refresh()) ?? fail('they have lost the table of the hive'),
+      joinDeadlineMs,
+    )
   }
   if (found === null) {
     const first = firstTable(options, deps.random)
-    await untilAvailable(deps, () => copy.found(first), joinDeadlineMs)
-    await untilAvailable(deps, () => copy.refresh(), joinDeadlineMs)
+    await untilAvailable(deps, () => localTable.found(first), joinDeadlineMs)
+    await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
   }
-  let number = await enter(copy, options, known)
+  let number = await enter(localTable, options, known)
   if (number === null) {
     deps.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
     await options.setDataAside!()
     makeDurableDirectory(deps.disk, directory)
-    number = (await enter(copy, { ...options, setDataAside: null }, known))!
+    number = (await enter(localTable, { ...options, setDataAside: null }, known))!
   }
-  copy.keep()
-  writeIdentity(deps.disk, directory, { hive: copy.table!.hive, called: options.hive, number })
-  const name = nodeOf(copy.table!, number)?.name ?? options.name
+  localTable.keep()
+  writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
+  const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name) deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
-  return { number, copy }
+  return { number, localTable }
 }
 
 function firstTable({ shards, copies, workSlots = slotsDefault }: MembershipOptions, random: Random): ClusterTable {
@@ -110,15 +114,15 @@ export function reachedBy({ address, reachedBy: now }: MembershipOptions): Reach
 }
 
 /**
- * Adds this node to the table, or updates its entry. The first node has a copy of every shard from the start.
+ * Adds this node to the table, or updates its entry. The first node has a replica of every shard from the start.
  * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
  */
-async function enter(copy: TableCopy, options: MembershipOptions, known: Identity | null): Promise<number | null> {
+async function enter(localTable: LocalTable, options: MembershipOptions, known: Identity | null): Promise<number | null> {
   const { name, zone } = options
   const { address, certificate } = reachedBy(options)
   let number = known?.number ?? 0
   let isTooLate = false
-  await copy.change((table) => {
+  await localTable.change((table) => {
     // the node may already have an entry, if it missed the answer or lost its disk: with a second number, the first one's shards would have no node
     const before =
       known === null

@@ -4,7 +4,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 
 /** Silence after which others take over a node's targets and rule groups. */
 export const silentMs = 5_000
-/** The silence after which a node's copies of shards are replaced by new ones on other nodes. */
+/** The silence after which a node's replicas of shards are replaced by new ones on other nodes. */
 export const lostMs = 60_000
 const cutOffMs = 3_000
 /** The number of a node's latest beats by which its clock is judged: servers that hang may delay some for a long time, and then deliver all together. */

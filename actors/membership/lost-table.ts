@@ -4,7 +4,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { revisionsAhead, type TableCopy } from './table-copy.ts'
+import { revisionsAhead, type LocalTable } from './local-table.ts'
 
 /**
  * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `silent`: the members that
@@ -24,7 +24,7 @@ export class LostTable {
   readonly #own: number
   /** The members that sent beats over these servers, with the time of the last one. */
   readonly #heard = new Map<number, number>()
-  readonly #copy: TableCopy
+  readonly #localTable: LocalTable
   readonly #clock: Clock
   readonly #logger: Logger
   #beats = 0
@@ -33,9 +33,9 @@ export class LostTable {
   /** When the hive was last known to be on other servers, or may have been. */
   #elsewhereMs: number
 
-  constructor(own: number, copy: TableCopy, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
+  constructor(own: number, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
     this.#own = own
-    this.#copy = copy
+    this.#localTable = localTable
     this.#clock = clock
     this.#logger = logger
     this.#elsewhereMs = clock.monotonicMs()
@@ -52,7 +52,7 @@ export class LostTable {
 
   /** To be called with every beat. Never rejects. */
   async look(): Promise<void> {
-    if (this.#isLooking || (!this.#copy.isMissing && ++this.#beats % lookEvery !== 0)) return
+    if (this.#isLooking || (!this.#localTable.isMissing && ++this.#beats % lookEvery !== 0)) return
     this.#isLooking = true
     try {
       await this.#look()
@@ -65,14 +65,14 @@ export class LostTable {
   }
 
   async #look(): Promise<void> {
-    const copy = this.#copy
-    const own = copy.table!
-    const found = await copy.refresh()
+    const localTable = this.#localTable
+    const own = localTable.table!
+    const found = await localTable.refresh()
     if (found !== null) {
       this.#elsewhereMs = this.#clock.monotonicMs()
       this.#isTold = false
       // the servers have lost the latest changes: this node writes its newer table
-      if (found.hive === own.hive && found.revision < own.revision) await copy.change(() => ({}), 0)
+      if (found.hive === own.hive && found.revision < own.revision) await localTable.change(() => ({}), 0)
       return
     }
     if (!this.#isTold) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore
@@ -86,9 +86,9 @@ export class LostTable {
     if (isElsewhere) this.#elsewhereMs = nowMs
     if (isElsewhere || !here.includes(this.#own) || (silent.length > 0 && nowMs - this.#elsewhereMs < silentMsMax)) return
     // another node may have restored it meanwhile
-    if (!copy.isMissing) return
-    const table = copy.table!
-    if (await copy.found({ ...table, revision: table.revision + revisionsAhead }))
+    if (!localTable.isMissing) return
+    const table = localTable.table!
+    if (await localTable.found({ ...table, revision: table.revision + revisionsAhead }))
       this.#logger.warn({ hive: table.hive }, 'The servers have lost the table of the hive: they get the one this node has kept')
   }
 }

@@ -16,13 +16,13 @@ export interface WorkShare {
   onChange(handler: () => void): () => void
 }
 
-/** The first living node with a whole copy, which acknowledges records to their writers, and answers queries. 0 if no node has a whole copy. */
+/** The first living node with an in-sync replica, which acknowledges records to their writers, and answers queries. 0 if no node has an in-sync replica. */
 export function firstOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const ready = membership.table.rows[shard]?.ready ?? []
   return ready.find((node) => node === membership.number || membership.isAlive(node)) ?? ready[0] ?? 0
 }
 
-/** The node that acknowledges records to their writers: the first living one with a whole copy, or else with a partial one. */
+/** The node that acknowledges records to their writers: the first living one with an in-sync replica, or else with a partial one. */
 export function tellerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const isThere = (node: number): boolean => node === membership.number || membership.isAlive(node)
   const first = firstOf(membership, shard)
@@ -62,7 +62,7 @@ export interface Membership {
   unclaimedMs(shard: number): number
   /** Calls the handler after the table has changed, or a node has stopped or resumed sending beats. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
-  /** Called when this node's copy of a shard has caught up with the log, and can answer queries. Resolves when the table contains this, or no longer contains this node. */
+  /** Called when this node's replica of a shard has caught up with the log, and can answer queries. Resolves when the table contains this, or no longer contains this node. */
   promote(shard: number): Promise<void>
   /** Changes a shard's logs in the table (cluster/placement/later-logs.ts). @param step returns null if no change is necessary. */
   changeLogs?(shard: number, step: (row: TableRow) => TableRow | null): Promise<void>
@@ -70,8 +70,8 @@ export interface Membership {
   readonly here?: readonly number[] | undefined
   /** Sets the function by which this node finds out whether the hive is on other servers. */
   findOthersBy?(others: FindOthers): void
-  /** Called when this node's copy of a shard lacks records that the log no longer contains, so that it must be replaced. Resolves when the table contains this. */
+  /** Called when this node's replica of a shard lacks records that the log no longer contains, so that it must be replaced. Resolves when the table contains this. */
   demote(shard: number): Promise<void>
-  /** Called when a node with a whole copy of the shard answers again, so that this one drops its partial copy. */
+  /** Called when a node with an in-sync replica of the shard answers again, so that this one drops its partial replica. */
   giveWay(shard: number): Promise<void>
 }

@@ -12,7 +12,7 @@ import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDe
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
 import { firstOf, type Membership } from './membership.ts'
-import type { TableCopy } from './table-copy.ts'
+import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
 
@@ -35,7 +35,7 @@ export class NodeMembership implements Membership {
   readonly number: number
   readonly work: OwnWork
   readonly #deps: MembershipDependencies
-  readonly #copy: TableCopy
+  readonly #localTable: LocalTable
   readonly #liveness: Liveness
   readonly #admission: Admission
   readonly #handlers = new Set<() => void>()
@@ -61,30 +61,30 @@ export class NodeMembership implements Membership {
   readonly #unreached: UnreachedNodes
   #stopped = false
 
-  private constructor(number: number, copy: TableCopy, options: MembershipOptions, deps: MembershipDependencies) {
+  private constructor(number: number, localTable: LocalTable, options: MembershipOptions, deps: MembershipDependencies) {
     this.number = number
     this.#reachedBy = () => reachedBy(options)
     this.#deps = deps
-    this.#copy = copy
+    this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
     this.#admission = new Admission(number, this.table)
     this.work = new OwnWork(number, deps.clock)
-    this.#lost = new LostTable(number, copy, deps)
+    this.#lost = new LostTable(number, localTable, deps)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#endings = [
       deps.bus.subscribe(beatSubject, ({ body }) => this.#hear(body as Beat)),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
-      copy.onChange(() => this.#changed()),
+      localTable.onChange(() => this.#changed()),
     ]
-    copy.watch()
+    localTable.watch()
     this.#changed()
     this.#beat()
   }
 
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
-    const { number, copy } = await join(options, deps)
-    const membership = new NodeMembership(number, copy, options, deps)
+    const { number, localTable } = await join(options, deps)
+    const membership = new NodeMembership(number, localTable, options, deps)
     for (let waitedMs = 0; !membership.isAdmitted && waitedMs < admissionWaitMs; waitedMs += admissionLookMs)
       await deps.clock.sleep(admissionLookMs)
     if (!membership.isAdmitted)
@@ -93,7 +93,7 @@ export class NodeMembership implements Membership {
   }
 
   get table(): ClusterTable {
-    return this.#copy.table!
+    return this.#localTable.table!
   }
 
   get version(): number {
@@ -101,7 +101,7 @@ export class NodeMembership implements Membership {
   }
 
   get isCutOff(): boolean {
-    return this.#liveness.isCutOff || this.#copy.isMissing
+    return this.#liveness.isCutOff || this.#localTable.isMissing
   }
 
   get isAdmitted(): boolean {
@@ -125,7 +125,7 @@ export class NodeMembership implements Membership {
   }
 
   get here(): readonly number[] | undefined {
-    return this.#copy.isMissing ? this.#lost.here : undefined
+    return this.#localTable.isMissing ? this.#lost.here : undefined
   }
 
   findOthersBy(others: FindOthers): void {
@@ -133,7 +133,7 @@ export class NodeMembership implements Membership {
   }
 
   learn(table: ClusterTable): void {
-    this.#copy.learn(table)
+    this.#localTable.learn(table)
   }
 
   isAlive(node: number): boolean {
@@ -239,7 +239,7 @@ export class NodeMembership implements Membership {
 
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
-    await this.#copy.change((table) => {
+    await this.#localTable.change((table) => {
       const work = planWork(table, (node) => this.isAlive(node), this.#weights(), 0)
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
@@ -249,11 +249,11 @@ export class NodeMembership implements Membership {
     this.#stopped = true
     this.#timer?.cancel()
     for (const end of this.#endings) end()
-    this.#copy.close()
+    this.#localTable.close()
   }
 
   async #setState(node: number, state: 'draining' | 'member'): Promise<void> {
-    await this.#copy.change((table) => {
+    await this.#localTable.change((table) => {
       const one = nodeOf(table, node)
       if (one === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${node}`, { node })
       if (one.state === state || (state === 'draining' && one.state === 'left')) return null
@@ -264,7 +264,7 @@ export class NodeMembership implements Membership {
   }
 
   #changeRow(shard: number, step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null): Promise<void> {
-    return this.#copy.change((table) => {
+    return this.#localTable.change((table) => {
       const row = step(table.rows[shard]!)
       return row === null ? null : { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }
     }, changeDeadlineMs)
@@ -306,7 +306,7 @@ export class NodeMembership implements Membership {
 
   #hear(beat: Beat): void {
     // these servers have no table of the hive, so beats received here say nothing about members on other servers
-    if (this.#copy.isMissing) return this.#lost.hear(beat.number)
+    if (this.#localTable.isMissing) return this.#lost.hear(beat.number)
     this.#liveness.hear(beat)
     this.#admission.hear(beat, this.table)
     this.#unreached.hear(beat.number)
@@ -419,13 +419,13 @@ export class NodeMembership implements Membership {
     if (change(this.table) === null) return
     this.#telling = true
     // servers that are away are asked again with the next beat
-    await this.#copy.change(change, beatEveryMs).catch(() => {})
+    await this.#localTable.change(change, beatEveryMs).catch(() => {})
     this.#telling = false
   }
 
   /** A node that was cut off together with its server has heard its own beats, and takes all others for lost until their beats arrive. */
   get #mayPlan(): boolean {
-    return !this.isCutOff && this.isAdmitted && this.#copy.answeringMs >= listenMs
+    return !this.isCutOff && this.isAdmitted && this.#localTable.answeringMs >= listenMs
   }
 
   async #plan(): Promise<void> {
@@ -441,7 +441,7 @@ export class NodeMembership implements Membership {
     }
     this.#planning = true
     try {
-      await this.#copy.change((newest) => (this.#mayPlan ? this.#next(newest) : null), beatEveryMs)
+      await this.#localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), beatEveryMs)
     } catch (thrown) {
       const isAway = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
       if (!isAway) this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')

@@ -11,7 +11,7 @@ export type NatsOptions = Readonly<{
   credentials: NatsCredentials
   /** Paths of PEM files, which are read for every connection. Null: TLS only if the server requires it. */
   tls: Readonly<{ ca?: string; cert?: string; key?: string }> | null
-  /** Copies of every stream. Null: three on a cluster of servers, one on a single server. */
+  /** Replicas of every stream. Null: three on a cluster of servers, one on a single server. */
   replicas: number | null
   /** Bytes a shard's stream may hold before appends are `full`. Null: as many as JetStream has room for. */
   streamBytesMax: number | null

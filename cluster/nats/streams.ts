@@ -1,4 +1,4 @@
-// The streams of a hive: made when they are first needed, with as many copies as the servers allow.
+// The streams of a hive: made when they are first needed, with as many replicas as the servers allow.
 import {
   DiscardPolicy,
   JetStreamApiError,
@@ -153,7 +153,7 @@ export class Streams {
     }
   }
 
-  /** How much a shard's log may hold in an account that demands a limit. The account's room counts every copy of a stream. */
+  /** How much a shard's log may hold in an account that demands a limit. The account's room counts every replica of a stream. */
   async #logBytes(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
     const { max_storage: room, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits

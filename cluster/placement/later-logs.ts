@@ -1,17 +1,17 @@
 // Changes the row of a shard when a new log replaces one that the servers have lost. The row also contains the permanently lost records: those that
-// a copy had applied, if no such copy remains.
+// a replica had applied, if no such replica remains.
 import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 
-/** Adds a log that begins after the last record in the copy of `node`, which is then the only whole copy. Null if another log has already replaced `lost`. */
+/** Adds a log that begins after the last record in the replica of `node`, which is then the only in-sync replica. Null if another log has already replaced `lost`. */
 export function withNewLog(row: TableRow, node: number, lost: number, next: LaterLog): TableRow | null {
   if (logOf(row) !== lost) return null
   const others = [...row.ready, ...row.learning].filter((other) => other !== node)
-  // a partial copy follows the lost log: its samples are written to the new one, and it is dropped
+  // a partial replica follows the lost log: its samples are written to the new one, and it is dropped
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
 }
 
-/** The copy that the newest log began with is lost or away: the log now begins with the copy of `node`, which has fewer records. */
+/** The replica that the newest log began with is lost or away: the log now begins with the replica of `node`, which has fewer records. */
 export function withBase(row: TableRow, node: number, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
   const { gone: before, owed: owedBefore, base: baseBefore, stray } = row.logs!.at(-1)!
@@ -28,7 +28,7 @@ export function withBase(row: TableRow, node: number, { first, base, gone, owed 
   }
 }
 
-/** The records of the log `log` that a node's copy has and the other copies lack: those after `from`, up to `to`. Null if its copy began like theirs. */
+/** The records of the log `log` that a node's replica has and the other replicas lack: those after `from`, up to `to`. Null if its replica began like theirs. */
 export function strayOf({ logs = [] }: TableRow, node: number): Readonly<{ log: number; from: number; to: number }> | null {
   const at = logs.findIndex(({ stray }) => stray?.nodes.includes(node) === true)
   return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
@@ -49,18 +49,18 @@ function recordsUntil(row: TableRow, offset: number): number {
 }
 
 export type NewLogBehind = Readonly<{
-  /** Last record of the copy that the new log begins with. */
+  /** Last record of the replica that the new log begins with. */
   offset: number
-  /** Time of the newest sample in that copy; -Infinity: it has none. */
+  /** Time of the newest sample in that replica; -Infinity: it has none. */
   newestMs: number
-  /** Offsets of the last records that copies had applied, as far as living nodes know. */
+  /** Offsets of the last records that replicas had applied, as far as living nodes know. */
   applied: readonly number[]
-  /** Whether the copy was read from a snapshot, and lacks later records that its node had applied. */
+  /** Whether the replica was read from a snapshot, and lacks later records that its node had applied. */
   isTorn: boolean
   nowMs: number
 }>
 
-/** What is gone when a log begins after the best copy that is left; undefined: nothing, as far as is known. */
+/** What is gone when a log begins after the best replica that is left; undefined: nothing, as far as is known. */
 export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind): GoneRecords | undefined {
   const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
   if (records === 0 && !isTorn) return undefined
@@ -68,7 +68,7 @@ export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, n
   return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
 }
 
-/** Called when a copy of a lost log is available again: its records up to `offset` are no longer lost. Null if they were not. */
+/** Called when a replica of a lost log is available again: its records up to `offset` are no longer lost. Null if they were not. */
 export function withReturned(
   row: TableRow,
   log: number,
@@ -99,7 +99,7 @@ export function owes({ logs = [] }: TableRow, node: number): boolean {
   return logs.some(({ owed, stray }) => owed?.nodes.includes(node) === true || stray?.nodes.includes(node) === true)
 }
 
-/** Samples of a shard from before this time may still be on their way from a copy of a lost log; -Infinity: none are. Nobody waits for silent nodes that have left. */
+/** Samples of a shard from before this time may still be on their way from a replica of a lost log; -Infinity: none are. Nobody waits for silent nodes that have left. */
 export function owedUntilMs(
   hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: number): boolean }>,
   shard: number,

@@ -1,11 +1,11 @@
-// Plans partial copies of shards without a whole copy on a live node. Such a shard's log still grows, so a live node creates a copy from the log alone, with new
-// samples and some minutes of older ones. When nodes with whole copies return, they catch up from the same log, and the partial copy is dropped.
+// Plans partial replicas of shards without an in-sync replica on a live node. Such a shard's log still grows, so a live node creates a replica from the log alone, with new
+// samples and some minutes of older ones. When nodes with in-sync replicas return, they catch up from the same log, and the partial replica is dropped.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 
 /**
  * @param isAlive false for nodes that have been silent for some seconds.
- * @param isThere false for nodes that have been silent for longer. If all whole copies are on such nodes and these are being drained, they will not return:
- * then the partial copy is the only one left, and is considered whole.
+ * @param isThere false for nodes that have been silent for longer. If all in-sync replicas are on such nodes and these are being drained, they will not return:
+ * then the partial replica is the only one left, and is considered in-sync.
  * @returns the rows; the same array if there is nothing to do.
  */
 export function planPartial(
@@ -26,13 +26,13 @@ export function planPartial(
     const { ready, partial = [] } = row
     const kept = partial.filter(isHost)
     if (ready.length === 0) return row
-    // A node itself drops its partial copy when a node with a whole one answers. A silent node may have records that the servers have lost since.
+    // A node itself drops its partial replica when a node with an in-sync one answers. A silent node may have records that the servers have lost since.
     const named = partial.filter((node) => remaining.has(node))
     if (ready.some(isAlive)) return named.length === partial.length ? row : withPartial(row, named)
     if (kept.length > 0 && !ready.some((node) => members.has(node) || isThere(node)))
       return { ...withPartial(row, []), ready: kept, learning: [] }
     if (kept.length > 0 || hosts.length === 0) return kept.length === partial.length ? row : withPartial(row, kept)
-    // a learner may keep its copy of a lost log, and then has no place for a partial one
+    // a learner may keep its replica of a lost log, and then has no place for a partial one
     const free = hosts.filter((node) => !row.learning.includes(node))
     const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) => (held.get(node)! < held.get(least)! ? node : least))
     held.set(emptiest, held.get(emptiest)! + 1)

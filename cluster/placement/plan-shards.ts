@@ -1,19 +1,19 @@
-// Plans which nodes have copies of which shards, one step at a time. A step only adds learners, or removes copies that are no longer needed;
-// a learner itself reports when its copy is ready. So a row never loses its last whole copy, and several planners at the same time do no harm.
+// Plans which nodes have replicas of which shards, one step at a time. A step only adds learners, or removes replicas that are no longer needed;
+// a learner itself reports when its replica is ready. So a row never loses its last in-sync replica, and several planners at the same time do no harm.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 
-/** Copies that a node makes at the same time. */
+/** Replicas that a node makes at the same time. */
 const learningMax = 2
 
 /**
- * @param isThere false for nodes that have been silent for so long that their copies are replaced by new ones on other nodes.
+ * @param isThere false for nodes that have been silent for so long that their replicas are replaced by new ones on other nodes.
  * @returns the rows; the same array if there is nothing to do.
  */
 export function planShards(table: ClusterTable, isThere: (node: number) => boolean): readonly TableRow[] {
   const hosts = table.nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
   if (hosts.length === 0) return table.rows
   const zones = new Map(table.nodes.map(({ number, zone }) => [number, zone]))
-  const copies = Math.min(table.copies, hosts.length)
+  const replicas = Math.min(table.copies, hosts.length)
   const isHost = (node: number): boolean => hosts.includes(node)
   const shards = new Map(hosts.map((node) => [node, 0]))
   const learning = new Map(hosts.map((node) => [node, 0]))
@@ -25,7 +25,7 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
     for (const node of [...row.ready, ...row.learning]) add(shards, node, 1)
     for (const node of row.learning) add(learning, node, 1)
   }
-  /** The best node for one more copy: in another zone if possible, then the one with the fewest shards. */
+  /** The best node for one more replica: in another zone if possible, then the one with the fewest shards. */
   const placeFor = (row: TableRow, among: readonly number[]): number | undefined => {
     const holders = [...row.ready, ...row.learning]
     const taken = new Set(holders.filter(isHost).map((node) => zones.get(node)))
@@ -45,18 +45,18 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
     let row = before
     const lost = row.learning.filter((node) => !isHost(node))
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
-    const whole = row.ready.filter(isHost)
-    if (whole.length + row.learning.length < copies) {
-      // if all nodes with a whole copy are away, there is no source for a copy, and waiting learners would only block others
+    const inSync = row.ready.filter(isHost)
+    if (inSync.length + row.learning.length < replicas) {
+      // if all nodes with an in-sync replica are away, there is no source for a replica, and waiting learners would only block others
       const node = row.ready.some(isThere) ? placeFor(row, hosts) : undefined
       if (node !== undefined) row = learn(row, node)
-    } else if (whole.length >= copies && row.ready.length > copies) {
-      const spare = row.ready.length > whole.length ? row.ready.filter((node) => !isHost(node)) : [mostDispensable(whole, zones, shards)]
+    } else if (inSync.length >= replicas && row.ready.length > replicas) {
+      const spare = row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [mostDispensable(inSync, zones, shards)]
       for (const node of spare) add(shards, node, -1)
       row = { ...row, ready: row.ready.filter((node) => !spare.includes(node)) }
     }
     if (row !== before) changed = true
-    if (row.learning.length > 0 || row.ready.length !== copies) settled = false
+    if (row.learning.length > 0 || row.ready.length !== replicas) settled = false
     return row
   })
   if (changed) return rows
@@ -67,7 +67,7 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
   return moved === table.rows ? shareFirsts(table.rows, hosts) : moved
 }
 
-/** If two copies are in the same zone, because there was no other one when they were created, adds a copy in another zone. A later step removes one of the two. */
+/** If two replicas are in the same zone, because there was no other one when they were created, adds a replica in another zone. A later step removes one of the two. */
 function partZones(
   rows: readonly TableRow[],
   hosts: readonly number[],
@@ -110,13 +110,13 @@ function shareFirsts(rows: readonly TableRow[], hosts: readonly number[]): reado
   return shared.some((row, shard) => row !== rows[shard]) ? shared : rows
 }
 
-/** The copy to remove if there are too many: one whose zone has another, then the one on the node with the most shards. */
+/** The replica to remove if there are too many: one whose zone has another, then the one on the node with the most shards. */
 function mostDispensable(ready: readonly number[], zones: ReadonlyMap<number, string>, shards: ReadonlyMap<number, number>): number {
   const inZone = (node: number): number => ready.filter((other) => zones.get(other) === zones.get(node)).length
   return ready.toSorted((a, b) => inZone(b) - inZone(a) || shards.get(b)! - shards.get(a)! || b - a)[0]!
 }
 
-/** Moves shards from the fullest nodes to the emptiest, a few at a time, until their numbers differ by at most one. Only if all shards have their copies. */
+/** Moves shards from the fullest nodes to the emptiest, a few at a time, until their numbers differ by at most one. Only if all shards have their replicas. */
 function levelOut(
   rows: readonly TableRow[],
   hosts: readonly number[],
@@ -132,7 +132,7 @@ function levelOut(
     const byLoad = hosts.toSorted((a, b) => load(a) - load(b) || a - b)
     const [least, most] = [byLoad[0]!, byLoad.at(-1)!]
     if (load(most) - load(least) < 2) break
-    // the copy that is removed in the end must be on the fullest node, or the shard would move back and forth forever
+    // the replica that is removed in the end must be on the fullest node, or the shard would move back and forth forever
     const shard = moved.findIndex(
       ({ ready, learning }, i) =>
         learning.length === 0 &&

@@ -1,8 +1,8 @@
-// The table of a hive: the value that all its nodes agree on. It lists the members of the hive, the nodes with copies of each shard, and the distribution of
+// The table of a hive: the value that all its nodes agree on. It lists the members of the hive, the nodes with replicas of each shard, and the distribution of
 // the work. It is written rarely: when a node joins, leaves or fails, and while shards move.
 //
-//   rows[shard]   ready: nodes with a whole copy, which answer queries        learning: nodes that are creating a copy
-//                 partial: while no node with a whole copy is alive, the node that has at least the records that the log still contains
+//   rows[shard]   ready: nodes with an in-sync replica, which answer queries        learning: nodes that are creating a replica
+//                 partial: while no node with an in-sync replica is alive, the node that has at least the records that the log still contains
 //   work[slot]    the node that scrapes the targets and evaluates the rule groups whose hash gives this slot; 0 if none does yet
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -18,7 +18,7 @@ export type ClusterNode = Readonly<{
   /** From 1 on; a node's number never changes. */
   number: number
   name: string
-  /** Copies of a shard are placed in different zones if there are several; '' for none. */
+  /** Replicas of a shard are placed in different zones if there are several; '' for none. */
   zone: string
   /** The address of its HTTP server for other nodes: http://host:port, with the route prefix if there is one. */
   address: string
@@ -30,11 +30,11 @@ export type ClusterNode = Readonly<{
  * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0: from the beginning) to `toMs`.
  */
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
-/** Nodes that may have samples from before `toMs` which the copy that a log began with lacks. A node is listed until it has written them to the log. */
+/** Nodes that may have samples from before `toMs` which the replica that a log began with lacks. A node is listed until it has written them to the log. */
 export type OwedSamples = Readonly<{ nodes: readonly number[]; toMs: number }>
-/** Nodes whose copies began a log after the record `base`, and were away when it was continued from a copy with fewer records. */
+/** Nodes whose replicas began a log after the record `base`, and were away when it was continued from a replica with fewer records. */
 export type StrayCopies = Readonly<{ nodes: readonly number[]; base: number }>
-/** A log that has replaced a lost one: it begins at offset `first`, and continues a copy whose last record had the offset `base` in the log before. */
+/** A log that has replaced a lost one: it begins at offset `first`, and continues a replica whose last record had the offset `base` in the log before. */
 export type LaterLog = Readonly<{
   first: number
   base: number
@@ -61,7 +61,7 @@ export type ClusterTable = Readonly<{
   hive: string
   /** Secret by which nodes know each other's HTTP requests. */
   secret: string
-  /** Wanted copies of a shard. */
+  /** Wanted replicas of a shard. */
   copies: number
   nodes: readonly ClusterNode[]
   rows: readonly TableRow[]

@@ -12,7 +12,7 @@ import type {
   RuleGroupStatus,
   TargetMetadata,
 } from './status.ts'
-import type { ShardCopyStatus } from '../http/cluster-answers.ts'
+import type { ReplicaStatus } from '../http/cluster-answers.ts'
 import type { HistoryWork } from '../http/history-answers.ts'
 import type { Labels } from '../../src/model/labels.ts'
 
@@ -75,7 +75,7 @@ export const questions = {
   /** The pauses that a node knows, for one that was away when they were ordered. */
   pauses: channel<null, readonly Pause[]>('pauses'),
   /** Only members of a hive answer. */
-  shardCopies: channel<null, readonly ShardCopyStatus[]>('hive.copies'),
+  shardReplicas: channel<null, readonly ReplicaStatus[]>('hive.copies'),
   /** Only members of a hive with a bucket answer. */
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
 } as const

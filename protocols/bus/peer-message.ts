@@ -20,13 +20,13 @@ export type PeerRequest =
       isLookedUp: boolean
       /** No other node is left that could answer, so this one may take longer. */
       isPatient: boolean
-      /** A partial copy may answer, because no node with a whole one does. */
+      /** A partial replica may answer, because no node with an in-sync one does. */
       isPartial?: boolean
     }>
   | EarlyRequest
   /** An administrator's order to the whole hive, of which each node does its part. */
   | AdminOrder
-  /** Makes a copy of a shard's files that does not change while it is fetched. */
+  /** Makes a snapshot of a shard's files that does not change while it is fetched. */
   | Readonly<{ kind: 'copy'; shard: number }>
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
@@ -48,9 +48,9 @@ export type PeerView = Readonly<{
   isCutOff: boolean
   /** By shard of the request: last offset that some query may have seen already. */
   ends: readonly number[]
-  /** For each shard: the last record of the node's own copy, and the first offset of its log; null if it has no copy. Missing in answers of older versions. */
+  /** For each shard: the last record of the node's own replica, and the first offset of its log; null if it has no replica. Missing in answers of older versions. */
   places?: readonly (Readonly<{ log: number; offset: number }> | null)[]
-  /** By shard: the last record of this node that a copy is known to have applied; 0: none. */
+  /** By shard: the last record of this node that a replica is known to have applied; 0: none. */
   applied?: readonly number[]
   /** For each shard: whether the servers have just confirmed the end of its log. Missing in answers of older versions. */
   isSure?: readonly boolean[]
@@ -58,9 +58,9 @@ export type PeerView = Readonly<{
   isLost?: readonly boolean[]
   /** For each shard: whether the node has crashed and not reached the servers since, so that it may not know of its last records. Missing in answers of older versions. */
   isForgotten?: readonly boolean[]
-  /** For each shard: the wall time until which the node's copy has all records; 0 if unknown. Missing in answers of older versions. */
+  /** For each shard: the wall time until which the node's replica has all records; 0 if unknown. Missing in answers of older versions. */
   completeMs?: readonly number[]
-  /** The newest record that the node keeps for each shard, where copies have yet to apply it. Missing in answers of older versions. */
+  /** The newest record that the node keeps for each shard, where replicas have yet to apply it. Missing in answers of older versions. */
   kept?: readonly KeptId[]
   /** When the servers last answered this node, which older versions take for `completeMs`. */
   heardMs?: number
@@ -74,7 +74,7 @@ export type PeerView = Readonly<{
 export type KeptId = Readonly<{ shard: number; publisher: number; sequence: number }>
 
 /**
- * Has kept records shown to queries. A copy takes none if it lacks one of the records that `after` names; the answer lists these shards.
+ * Has kept records shown to queries. A replica takes none if it lacks one of the records that `after` names; the answer lists these shards.
  * Older versions send no `after`, and answer null.
  */
 export type EarlyRequest = Readonly<{
@@ -83,14 +83,14 @@ export type EarlyRequest = Readonly<{
   after?: readonly KeptId[]
 }>
 
-/** For the bucket: has all samples of some shards in [startMs, endMs) written as blocks, which are then fetched like a copy. */
+/** For the bucket: has all samples of some shards in [startMs, endMs) written as blocks, which are then fetched like the files of a replica. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly number[]; startMs: number; endMs: number }>
 
 export type AdminOrder = Readonly<{ kind: 'cleanTombstones' }> | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
 
 export type CopiedFile = Readonly<{ name: string; bytes: number }>
 /** `until`: offset of the last record that the giving node has; some records may be missing in the files, and are read from the log. Older versions do not say. */
-export type ShardCopy = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: number }>
+export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: number }>
 
 /** The Maps anywhere in a type. msgpack has one form for Maps and objects, so a Map would be decoded as an object. */
 export type MapsIn<T> =

@@ -17,13 +17,13 @@ export type ClusterNodeStatus = Readonly<{
   /** Hash of the configuration in use; '' if unknown. Nodes share work with the nodes that have the same configuration. */
   configuration: string
 }>
-/** A copy of a shard, as reported by the node that has it. */
-export type ShardCopyStatus = Readonly<{
+/** A replica of a shard, as reported by the node that has it. */
+export type ReplicaStatus = Readonly<{
   node: number
   shard: number
-  /** Records of the log that are not yet applied to the copy. */
+  /** Records of the log that are not yet applied to the replica. */
   behind: number
-  /** Progress while the copy's files are fetched from another node; 0 of 0 when they are complete. */
+  /** Progress while the replica's files are fetched from another node; 0 of 0 when they are complete. */
   bytesFetched: number
   bytesAll: number
 }>
@@ -41,12 +41,12 @@ export type ClusterStatus = Readonly<{
   recordsKept: number
   /** JetStream's reason if it has rejected a write of any node for lack of storage within the last seconds, else null. */
   natsFull: string | null
-  /** Samples that are permanently lost, because the NATS servers lost logs and every node with a copy had crashed; null if none are. */
+  /** Samples that are permanently lost, because the NATS servers lost logs and every node with a replica had crashed; null if none are. */
   gone: GoneStatus | null
   nodes: readonly ClusterNodeStatus[]
   /** For each shard, the names of nodes. */
   shards: readonly Readonly<{ ready: readonly string[]; copying: readonly string[] }>[]
-  /** Whether every shard has all its copies on the intended nodes, and no copy is being moved. */
+  /** Whether every shard has all its replicas on the intended nodes, and no replica is being moved. */
   settled: boolean
   /** Descriptions of what remains to be done until `settled`. */
   underWay: readonly string[]

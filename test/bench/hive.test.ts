@@ -1,4 +1,4 @@
-// What a sample costs in a hive of three nodes with two copies, as CPU time of all processes, three NATS servers with three copies included: beside a lone
+// What a sample costs in a hive of three nodes with two replicas, as CPU time of all processes, three NATS servers with three replicas included: beside a lone
 // server, and beside the hive of another version. Both scrape the same targets at the same time, because what else the machine does changes such figures by a
 // tenth. Large sizes only: BENCH=1. NATS_SERVERS=1 takes one server. BESIDE=…/src/cli/promhive.ts is the program of a built checkout of the other version.
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -11,7 +11,7 @@ import { ServerHome, type Server, type ServerOptions } from '../support/server.t
 
 const targets = 50
 const lines = 2_000
-/** Second copies are applied every ten seconds or so. */
+/** Second replicas are applied every ten seconds or so. */
 const seconds = Number(process.env['BENCH_SECONDS'] ?? 36)
 const servers = Number(process.env['NATS_SERVERS'] ?? 3)
 const beside = process.env['BESIDE']

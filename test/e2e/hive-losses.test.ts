@@ -1,4 +1,4 @@
-// More nodes die than there are copies of a shard, or a split leaves a node alone. Who is left answers with what there is and says what is missing, keeps alerts that fire, and sees new outages.
+// More nodes die than there are replicas of a shard, or a split leaves a node alone. Who is left answers with what there is and says what is missing, keeps alerts that fire, and sees new outages.
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -38,7 +38,7 @@ describe.skipIf(natsMissing)('hive', () => {
     await Promise.all(ends.map((end) => end()))
   })
 
-  it('says what it lacks when more nodes die than there are copies', async () => {
+  it('says what it lacks when more nodes die than there are replicas', async () => {
     const nats: NatsServers = await startNats()
     ends.push(() => nats.close())
     /** Jobs whose target answers with an error. */

@@ -142,7 +142,7 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
     const nats = await startNats({ servers: 3 })
     const hive = newHive()
     const stream = hiveNames(hive).logStream(shard)
-    // A stream that was made with one copy gets the others from the first node that wants three.
+    // A stream that was made with one replica gets the others from the first node that wants three.
     const frugal = await natsNode(nats, hive, { replicas: 1 })
     expect((await frugal.log.refresh(shard)).end).toBe(0)
     expect(await frugal.log.append(shard, new Uint8Array(1), { publisher: 0, sequence: 0 })).toEqual({ kind: 'ok', offset: 1 })

@@ -1,4 +1,4 @@
-// All nodes that have a copy of a shard lose power before they have taken a snapshot, and the NATS servers lose what they stored. What had come for the copies
+// All nodes that have a replica of a shard lose power before they have taken a snapshot, and the NATS servers lose what they stored. What had come for the replicas
 // is on the disks of the nodes; where that is lost as well, it is gone for good, and is told.
 import { expect, it } from 'vitest'
 import { goneStatus } from '../../actors/hive/gone-news.ts'
@@ -44,7 +44,7 @@ it.each([
       expect(Date.parse(gone.until) - lostMs).toBeLessThan(20_000)
       expect(told[0]).toContain(JSON.stringify(gone))
     }
-    // what is missing was written before that, or just before all nodes ended at once: it takes some time to reach a copy, and its disk
+    // what is missing was written before that, or just before all nodes ended at once: it takes some time to reach a replica, and its disk
     const [fromMs, untilMs] = gone === null ? [lostMs - writeEveryMs - 50, lostMs] : [0, Date.parse(gone.until)]
     const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
     const series = (await world.run(storage.holders.askAll(operations.samples, question))).flat()

@@ -1,4 +1,4 @@
-// A second fault while the NATS servers are away. A copy that has missed kept records gets them later, and says so until then. The work of a dead node goes on.
+// A second fault while the NATS servers are away. A replica that has missed kept records gets them later, and says so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'

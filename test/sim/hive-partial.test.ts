@@ -1,4 +1,4 @@
-// While all nodes with a whole copy of a shard are away, another node makes a partial copy from the log. It never passes for a whole one.
+// While all nodes with an in-sync replica of a shard are away, another node makes a partial replica from the log. It never passes for an in-sync one.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
@@ -42,7 +42,7 @@ const lacksOld = [expect.stringMatching(/samples from before .* may be missing/)
 it.each([
   ['replaced', 0],
   ['trimmed', 0],
-  // a minute after the first crash, the node with the partial copy is told to make a whole one
+  // a minute after the first crash, the node with the partial replica is told to make an in-sync one
   ['trimmed', 30_000],
   // it is told so while the second node is dead already, but not yet missed
   ['trimmed', 59_000],
@@ -61,7 +61,7 @@ it.each([
   expect(world.node('a').membership.table.rows.map(({ ready, partial }) => [ready.toSorted((a, b) => a - b), partial])).toEqual(
     Array.from({ length: 4 }, () => [[1, 3], undefined]),
   )
-  // the copies that node a has now are whole
+  // the replicas that node a has now are in-sync
   world.crash('c')
   await world.clock.advance(10_000)
   expect(await readOld()).toEqual(whole)

@@ -1,5 +1,5 @@
 // Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is cut off or drained, the table becomes even again, every shard
-// keeps a whole copy, and every slot of work is exactly one node's in the end.
+// keeps an in-sync replica, and every slot of work is exactly one node's in the end.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -51,7 +51,7 @@ function hive(seed) {
     for (let i = 0; i < 400 && node === null; i++) await clock.advance(500)
     if (node instanceof Error) throw node
     node.configure('one')
-    // a copy takes a moment
+    // a replica takes a moment
     const look = () => {
       node.table.rows.forEach(({ learning }, shard) => {
         if (!learning.includes(node.number)) return
@@ -99,7 +99,7 @@ it('nodes join, one dies, one is drained, one comes back', async () => {
   check()
   kill('a')
   await clock.advance(7_000)
-  // its work is taken over at once, its copies after a minute
+  // its work is taken over at once, its replicas after a minute
   const { node } = nodes.get('b')
   expect(node.table.work).not.toContain(1)
   expect(node.table.rows.some(({ ready }) => ready.includes(1))).toBe(true)

@@ -48,9 +48,9 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal?: () => string | null
-  /** Samples up to this age are never too old for a shard. Older ones may be, so their append fails unless a whole copy says whether it took them. Default: no limit. */
+  /** Samples up to this age are never too old for a shard. Older ones may be, so their append fails unless an in-sync replica says whether it took them. Default: no limit. */
   safeAgeMs?: number
-  /** For how long a durable record is considered outstanding if no copy reports that it was applied; default: forever. */
+  /** For how long a durable record is considered outstanding if no replica reports that it was applied; default: forever. */
   forgetMs?: number
   /** Start times of samples are stored. Default: they are left out. */
   storesStartTimes?: boolean
@@ -444,7 +444,7 @@ export class LogAppender implements Appender {
     leave(parts)
   }
 
-  /** Fails the appends of a record without a whole copy's report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
+  /** Fails the appends of a record without an in-sync replica's report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
   #doubt({ parts, sinceMs }: RecordWaiter): void {
     const { clock, safeAgeMs = Infinity } = this.#options
     const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
@@ -459,7 +459,7 @@ export class LogAppender implements Appender {
 
   /**
    * Must be called for every record that a shard has applied; `refusals` are for readRefusals, null if there are none.
-   * @param isPartial the copy lacks older records. It may not know the newest sample of the shard, and then takes samples that are too old for whole copies.
+   * @param isPartial the replica lacks older records. It may not know the newest sample of the shard, and then takes samples that are too old for in-sync replicas.
    */
   applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial = false): void {
     const outbox = this.#outboxes[shard]!
@@ -484,7 +484,7 @@ export class LogAppender implements Appender {
     this.#finish(waiter, refusals)
   }
 
-  /** If a copy that began in the middle of the log does not know some series, announces all open ones before the next record. */
+  /** If a replica that began in the middle of the log does not know some series, announces all open ones before the next record. */
   #announceAgain(outbox: ShardOutbox, refusals: Uint32Array): void {
     let isUnknown = false
     readRefusals(refusals, (_, reason) => (isUnknown ||= reason === unannounced))

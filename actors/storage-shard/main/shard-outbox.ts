@@ -41,7 +41,7 @@ export interface ShardOutbox {
   isSilent: boolean
   /** Offset of the newest record when all series were last to be announced again: refusals up to there need no further announcement. */
   announcedAt: number
-  /** Offset of the last record that a partial copy has reported. */
+  /** Offset of the last record that a partial replica has reported. */
   partialUntil: number
   /** The next record asks for a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a check. */
   checkClockBeforeMs: number
@@ -82,7 +82,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
 }
 
 /**
- * How long a released ref rests in a hive. Where the servers lose the record that gives a ref to another series, copies take samples of that ref for samples of the
+ * How long a released ref rests in a hive. Where the servers lose the record that gives a ref to another series, replicas take samples of that ref for samples of the
  * series before: until a record of a writer that has ended meanwhile can still arrive, no ref may have two series.
  */
 const restMs = 900_000

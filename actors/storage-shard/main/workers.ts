@@ -12,7 +12,7 @@ import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import { backOffMs, restartDefault } from '../../runtime/back-off.ts'
 import { PendingRequests } from './pending-requests.ts'
 import { closeWorker, type Operation, type SeriesHolders } from '../shared/operations.ts'
-import type { CopyPlace, OtherCopies } from './other-copies.ts'
+import type { ReplicaPosition, OtherReplicas } from './other-replicas.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
 import type { FromWorker, WorkerSetup, ToWorker } from '../shared/worker-protocol.ts'
@@ -41,8 +41,8 @@ export type WorkersOptions = Readonly<{
   onTrimmed: (durationMs: number, failed: boolean) => void
   /** Called for every applied record. */
   onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number) => void
-  /** Set in a hive, where other nodes have copies too: a log without a shard's next record is then not damaged. */
-  others?: OtherCopies
+  /** Set in a hive, where other nodes have replicas too: a log without a shard's next record is then not damaged. */
+  others?: OtherReplicas
 }>
 
 /** The records up to `end` must be applied until a shard has caught up with its log. `done` is called after that. */
@@ -185,7 +185,7 @@ export class StorageWorkers {
     let { applied } = held
     this.#options.others?.saved(shard, applied)
     if (end === 0 && this.#options.others !== undefined) {
-      // the servers may be away for long, so the copy continues with the records on this disk; a later start still needs them from the log
+      // the servers may be away for long, so the replica continues with the records on this disk; a later start still needs them from the log
       await log.trim(shard, applied + 1)
       applied = await this.#recall(running, held, shard, applied, () => !isHere())
       if (!isHere()) return
@@ -216,14 +216,14 @@ export class StorageWorkers {
     return this.#workerOf(shard).outbox.newestWaiting(shard) ?? this.appliedTo(shard)
   }
 
-  /** Log and last record of a shard's copy; null if this node has none, or is opening it. */
-  placeOf(shard: number): CopyPlace | null {
+  /** Log and last record of a shard's replica; null if this node has none, or is opening it. */
+  placeOf(shard: number): ReplicaPosition | null {
     const held = this.#workerOf(shard).shards.get(shard)
     if (held === undefined || held.log === null || (held.state.kind === 'joining' && held.replay !== null)) return null
     return { log: held.log, offset: this.receivedTo(shard) }
   }
 
-  /** Returns false while this node determines where the log of a copy continues: other copies may have more records. */
+  /** Returns false while this node determines where the log of a replica continues: other replicas may have more records. */
   isFollowing(shard: number): boolean {
     return this.#workerOf(shard).shards.get(shard)?.state.kind !== 'joining'
   }
@@ -243,7 +243,7 @@ export class StorageWorkers {
       if (running.shards.get(shard) !== held) return
       held.log = inLog
       held.applied = inLog - 1
-      // the copy lacks the records of earlier logs, which the snapshot at the beginning of this log must say
+      // the replica lacks the records of earlier logs, which the snapshot at the beginning of this log must say
       this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
       this.#send(running, { kind: 'replaced', shard, first: inLog })
     }
@@ -271,7 +271,7 @@ export class StorageWorkers {
     if (offset >= (held.replay?.end ?? Infinity)) endReplay(held)
   }
 
-  /** Determines where a copy in a hive continues if its log does not, and follows the log from there. @param offset of the copy's last record. */
+  /** Determines where a replica in a hive continues if its log does not, and follows the log from there. @param offset of the replica's last record. */
   async #join(running: Running, log: ReadableLog, shard: number, offset: number): Promise<void> {
     const held = running.shards.get(shard)
     if (held === undefined) return
@@ -291,7 +291,7 @@ export class StorageWorkers {
     this.#follow(running, log, shard, place.offset + 1)
   }
 
-  /** Applies records that a copy had received earlier, and that the servers have lost or cannot deliver. Resolves with the offset of the copy's last record after that. */
+  /** Applies records that a replica had received earlier, and that the servers have lost or cannot deliver. Resolves with the offset of the replica's last record after that. */
   async #recall(running: Running, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     held.replay = { end: Infinity, done }

@@ -4,7 +4,7 @@ import { largest, smallest } from '../../../src/base/extremes.ts'
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
   startMs: number
-  /** Whether a shard is left out if its copy lacks a part of the range, because values that are calculated over the whole range would be wrong. */
+  /** Whether a shard is left out if its replica lacks a part of the range, because values that are calculated over the whole range would be wrong. */
   needsWholeRange?: boolean
 }>
 
@@ -51,7 +51,7 @@ export class Gaps {
     this.#forgotten.add(shard)
   }
 
-  /** The copy has yet to receive records that wait on the disks of their writers. */
+  /** The replica has yet to receive records that wait on the disks of their writers. */
   lacksKept(shard: number): void {
     this.#kept.add(shard)
   }

@@ -100,7 +100,7 @@ export const operations = {
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   status: operation<null, WorkerStatus>('status'),
   cardinality: operation<CardinalityQuestion, HeadCardinality>('cardinality'),
-  /** For shards whose copies began in the middle of the log: time before which samples may be missing, ms. */
+  /** For shards whose replicas began in the middle of the log: time before which samples may be missing, ms. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
   /** meta.json of every block. */
   blocks: operation<null, readonly Readonly<Record<string, unknown>>[]>('blocks'),
@@ -110,7 +110,7 @@ export const operations = {
   snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
   /** Hard links to the files of a shard and its blocks in a directory, as a start after a crash would find them. */
   linkShard: operation<Readonly<{ shard: number; directory: string }>, readonly CopiedFile[]>('linkShard'),
-  /** Shows records to queries before the log delivers them. False: there is no copy, or it lacks a record that `after` names, and nothing was done. */
+  /** Shows records to queries before the log delivers them. False: there is no replica, or it lacks a record that `after` names, and nothing was done. */
   showEarly: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly EarlyRecord[] }>, boolean>('showEarly'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),

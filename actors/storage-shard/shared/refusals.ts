@@ -5,7 +5,7 @@ import { outcome } from '../../../src/tsdb/head/head.ts'
 /** Outcomes of floats whose time had another value already: a float, or a histogram. The usual outcomes go up to 5. */
 export const refusedBesideFloat = 16
 export const refusedBesideHistogram = 17
-/** Outcome of samples whose ref was not announced to this copy. */
+/** Outcome of samples whose ref was not announced to this replica. */
 export const unannounced = 18
 const detailWords = 6
 const detail = new Float64Array(1)

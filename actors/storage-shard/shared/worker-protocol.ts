@@ -84,7 +84,7 @@ export type ToWorker =
   | Readonly<{ kind: 'request'; id: number; slot: number; op: string; body: unknown; shards: readonly number[] | null }>
   /** Opens one more shard from its directory. */
   | Readonly<{ kind: 'adopt'; shard: number }>
-  /** Drops a shard with all its files. `keepsBlocks`: except its blocks, because a new copy replaces this one and has most of them, too. */
+  /** Drops a shard with all its files. `keepsBlocks`: except its blocks, because a new replica replaces this one and has most of them, too. */
   | Readonly<{ kind: 'abandon'; shard: number; keepsBlocks: boolean }>
 
 export type FromWorker =

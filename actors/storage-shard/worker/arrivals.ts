@@ -1,4 +1,4 @@
-// Stores the age of the oldest samples that a shard received after each record of its log. A copy whose log was replaced writes the samples that only it may
+// Stores the age of the oldest samples that a shard received after each record of its log. A replica whose log was replaced writes the samples that only it may
 // have to the new log, and some of these may have arrived days late.
 
 const roundMs = 10_000

@@ -443,7 +443,7 @@ export class Shard {
     if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + place, result)
   }
 
-  /** Refuses a sample whose series was announced in a record that this copy never received. The writer then announces its series again. */
+  /** Refuses a sample whose series was announced in a record that this replica never received. The writer then announces its series again. */
   #lack({ counts, refusals }: Applying, index: number, time: number): void {
     counts[counted.unknownRef]!++
     refusals.push(index, unannounced)

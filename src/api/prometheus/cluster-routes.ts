@@ -1,5 +1,5 @@
 // /api/v1/cluster: the state of the hive as this node knows it, and commands. Only members of a hive have these routes.
-import type { ClusterStatus, ShardCopyStatus } from '../../../protocols/http/cluster-answers.ts'
+import type { ClusterStatus, ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
@@ -8,8 +8,8 @@ import type { EdgeOf } from './prometheus-edge.ts'
 /** Nodes are given by name or number. Throws NOT_FOUND if there is no such node. */
 export interface ClusterBackend {
   status(): ClusterStatus
-  /** The progress of each copy of each shard. */
-  copies(): Promise<readonly ShardCopyStatus[]>
+  /** The progress of each replica of each shard. */
+  copies(): Promise<readonly ReplicaStatus[]>
   /** Moves all data and work of a node to others. */
   drain(node: string): Promise<void>
   /** Uses a node again that is drained or being drained. */

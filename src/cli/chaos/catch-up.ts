@@ -1,4 +1,4 @@
-// Waits until a hive has recovered: all nodes give complete answers, and each shard has its copies.
+// Waits until a hive has recovered: all nodes give complete answers, and each shard has its replicas.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../base/errors.ts'
 import { clientMetric, type Client } from './client.ts'
@@ -10,13 +10,13 @@ export type Asked = Readonly<{ name: string; url: string; isRunning: boolean }>
 const catchUpMsMax = 120_000
 export const askEveryMs = 250
 
-/** Whether all running nodes agree that every shard has its copies. */
+/** Whether all running nodes agree that every shard has its replicas. */
 export async function isSettled(nodes: readonly Asked[]): Promise<boolean> {
   const statuses = await Promise.all(nodes.filter(({ isRunning }) => isRunning).map(({ url }) => clusterStatus(url)))
   return statuses.every(({ settled, cutOff }) => settled && !cutOff)
 }
 
-/** @returns seconds until all nodes answer with all samples that are acknowledged now, and each shard has its copies. */
+/** @returns seconds until all nodes answer with all samples that are acknowledged now, and each shard has its replicas. */
 export async function catchUp(nodes: readonly Asked[], clients: readonly Client[]): Promise<number> {
   const startMs = performance.now()
   const counts = new Map(clients.map((client) => [client, client.acknowledged.length]))

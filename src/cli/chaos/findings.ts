@@ -27,7 +27,7 @@ export type Figures = {
   pages: number
   doublePages: number
   missedPages: number
-  /** Time from the end of the last fault until all nodes gave complete answers and each shard had its copies. */
+  /** Time from the end of the last fault until all nodes gave complete answers and each shard had its replicas. */
   catchUpSeconds: number
 }
 

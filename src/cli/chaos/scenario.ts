@@ -132,7 +132,7 @@ export async function runScenario(
   }
 }
 
-/** Waits until every host is scraped, all copies are complete, and the first notification has arrived. */
+/** Waits until every host is scraped, all replicas are complete, and the first notification has arrived. */
 async function warmUp({ nodes, pager, alertmanagers }: Installation, clients: readonly Client[]): Promise<void> {
   await until('the hive works', warmUpMsMax, async () => {
     if (!(await isSettled(nodes))) return false

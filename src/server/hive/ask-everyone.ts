@@ -28,7 +28,7 @@ const together: Readonly<Record<string, Combine>> = {
   [questions.pauseGroup.name]: groupsOfAll,
   [questions.pauses.name]: (answers) => answers.flat(),
   [questions.metadata.name]: (answers) => (answers as TargetMetadata[][]).flat(),
-  [questions.shardCopies.name]: (answers) => answers.flat(),
+  [questions.shardReplicas.name]: (answers) => answers.flat(),
   [questions.historyWork.name]: (answers) => answers.flat(),
 }
 

@@ -11,15 +11,15 @@ import { lostMs } from '../../../actors/membership/liveness.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 
 /**
- * @param copies asks all nodes for their copies.
+ * @param replicas asks all nodes for their replicas.
  * @param recordsKept the number of records that wait on this node for the NATS servers.
- * @param unsettled descriptions of what this node still has to do for its own copies.
+ * @param unsettled descriptions of what this node still has to do for its own replicas.
  * @param natsFull see ClusterStatus.
  */
 export function clusterBackend(
   hive: string,
   membership: NodeMembership,
-  copies: ClusterBackend['copies'],
+  replicas: ClusterBackend['copies'],
   recordsKept: () => number = () => 0,
   unsettled: () => readonly string[] = () => [],
   natsFull: () => string | null = () => null,
@@ -34,7 +34,7 @@ export function clusterBackend(
   }
   return {
     status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsKept(), natsFull: natsFull() }),
-    copies,
+    copies: replicas,
     drain: async (node) => membership.drain(find(node).number),
     restore: async (node) => membership.restore(find(node).number),
     rebalance: () => membership.rebalance(),
@@ -79,7 +79,7 @@ function stepsLeft(membership: NodeMembership): string[] {
   const { table } = membership
   const many = (count: number, one: string, more: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : more}`])
   const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
-  const short = shardsShortOfCopies(membership)
+  const short = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
   const { here } = membership
   const members = table.nodes.filter(({ state }) => state !== 'left').length
@@ -94,20 +94,20 @@ function stepsLeft(membership: NodeMembership): string[] {
   return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
 }
 
-/** Copies on silent nodes are not counted, because they may be lost. */
-function shardsShortOfCopies(membership: NodeMembership): number {
+/** Replicas on silent nodes are not counted, because they may be lost. */
+function underReplicatedShards(membership: NodeMembership): number {
   const { table } = membership
-  return table.rows.filter(({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedCopies(table)).length
+  return table.rows.filter(({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedReplicas(table)).length
 }
 
-/** The number of shards without a whole copy on a live node: answers lack their older samples, or all. */
+/** The number of shards without an in-sync replica on a live node: answers lack their older samples, or all. */
 function shardsAway(membership: NodeMembership): number {
   return membership.table.rows.filter(({ ready }) => !ready.some((node) => membership.isAlive(node))).length
 }
 
-/** The number of copies per shard, limited by the number of nodes. */
-function wantedCopies({ copies, nodes }: ClusterTable): number {
-  return Math.min(copies, nodes.filter(({ state }) => state === 'member').length)
+/** The number of replicas per shard, limited by the number of nodes. */
+function wantedReplicas({ copies: replicas, nodes }: ClusterTable): number {
+  return Math.min(replicas, nodes.filter(({ state }) => state === 'member').length)
 }
 
 export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
@@ -130,7 +130,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       [['state', 'copying'], table.rows.filter(({ learning }) => learning.includes(number)).length],
     ]),
     gauge('shards_short_of_copies', 'Shards that have fewer whole copies than they should on nodes that are alive.', [
-      [[], shardsShortOfCopies(membership)],
+      [[], underReplicatedShards(membership)],
     ]),
     gauge('shards_away', 'Shards that no living node has a whole copy of: answers lack samples.', [[[], shardsAway(membership)]]),
     gauge('logs_replaced', 'Logs of shards that the NATS servers had lost and that others took the place of.', [

@@ -1,4 +1,4 @@
-// The storage of a node in a hive: all nodes share the log, this node has copies of some shards, and answers the other nodes' queries for these.
+// The storage of a node in a hive: all nodes share the log, this node has replicas of some shards, and answers the other nodes' queries for these.
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { readBody } from '../../api/edge/read-body.ts'
@@ -25,11 +25,11 @@ import {
   type PeerView,
 } from '../../../protocols/bus/peer-message.ts'
 import { decodeTable, logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { ShardCopyStatus } from '../../../protocols/http/cluster-answers.ts'
+import type { ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
 import { AppliedNews } from '../../../actors/hive/applied-news.ts'
-import { BroughtBlocks, broughtCopy } from '../../../actors/hive/brought-blocks.ts'
-import { CopyAnswers } from '../../../actors/hive/copy-answers.ts'
-import { CopyMaker } from '../../../actors/hive/copy-maker.ts'
+import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
+import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
+import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
 import { EarlySender } from '../../../actors/hive/early-sender.ts'
 import { Farewells } from '../../../actors/hive/farewells.ts'
 import { GoneNews } from '../../../actors/hive/gone-news.ts'
@@ -43,7 +43,7 @@ import { HiveRemoteWrite } from '../../../actors/hive/remote-write.ts'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
 import { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
 import { Spool } from '../../../actors/hive/spool.ts'
-import { ShardCopies } from '../../../actors/hive/shard-copies.ts'
+import { ShardReplicas } from '../../../actors/hive/shard-replicas.ts'
 import { Trimming } from '../../../actors/hive/trimming.ts'
 import { collectWindow } from '../../../actors/hive/window-collector.ts'
 import type { FindOthers } from '../../../actors/membership/lost-table.ts'
@@ -52,7 +52,7 @@ import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts
 import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
 import { publisherEpochs } from '../../../actors/storage-shard/shared/publishers.ts'
 import { newestSnapshotOffset, shardDirectory } from '../../../actors/storage-shard/shared/shard-files.ts'
-import type { CopyPlace } from '../../../actors/storage-shard/main/other-copies.ts'
+import type { ReplicaPosition } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
 
@@ -91,20 +91,20 @@ export class MemberStorage implements HivePart {
   readonly #log: HiveLog
   readonly #news: AppliedNews
   readonly #peers: Peers
-  #copies: ShardCopies | null = null
+  #replicas: ShardReplicas | null = null
   #spool: Spool | null = null
   #early: EarlySender | null = null
   readonly #changes: LogChanges
   #workers: StorageWorkers | null = null
-  /** For each copy at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all copies. */
+  /** For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all replicas. */
   readonly #found: ReadonlyMap<number, number>
   #hasEnded = true
   #gone: GoneNews | null = null
   #received: ReceivedRecords | null = null
-  /** Copies that were too old at the start. */
+  /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
   #answers: PeerAnswers | null = null
-  #maker: CopyMaker | null = null
+  #fetcher: ReplicaFetcher | null = null
   #brought: BroughtBlocks | null = null
   #trimming: Trimming | null = null
   #farewells: Farewells | null = null
@@ -125,13 +125,13 @@ export class MemberStorage implements HivePart {
       renew: (shard) => this.#renew(shard),
       save: (shard) => this.#workers?.askOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
       begins: async (...log) => this.#remoteWrite?.begins(...log),
-      joined: () => this.#copies?.joined(),
+      joined: () => this.#replicas?.joined(),
       appliedTo: (shard) => this.#log.appliedTo(shard),
       newestMs: async (shard) => (await this.#workers?.askOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
-      isTorn: (...copy) => this.#isTorn(...copy),
+      isTorn: (...replica) => this.#isTorn(...replica),
     })
     this.#useLogs()
-    // a copy that is no longer in the table may have samples that others lack
+    // a replica that is no longer in the table may have samples that others lack
     this.held = membership.table.rows.flatMap((row, shard) =>
       isAlone(row, membership.number) || disk.exists(shardDirectory(dataDirectory, shard)) ? [shard] : [],
     )
@@ -147,8 +147,8 @@ export class MemberStorage implements HivePart {
   }
 
   #renew(shard: number): void {
-    if (this.#copies === null) this.#outdated.add(shard)
-    else this.#copies.renew(shard)
+    if (this.#replicas === null) this.#outdated.add(shard)
+    else this.#replicas.renew(shard)
   }
 
   get recordBytesMax(): number {
@@ -199,7 +199,7 @@ export class MemberStorage implements HivePart {
     const tell = (): void => this.#news.applied(shard, offset, refusals, publisher)
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // if this node failed now, the servers might be the only others with this record, so it is written to disk before it is acknowledged
-    if (this.#news.tells(shard) && this.#mayBeOnlyCopy(shard, isOwn)) void this.#received!.writeSoon().then(tell)
+    if (this.#news.tells(shard) && this.#mayBeOnlyReplica(shard, isOwn)) void this.#received!.writeSoon().then(tell)
     else tell()
   }
 
@@ -207,7 +207,7 @@ export class MemberStorage implements HivePart {
    * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that the servers deliver it to other nodes, so a single
    * missing heartbeat is enough to assume that these may lack it.
    */
-  #mayBeOnlyCopy(shard: number, isOwn: boolean): boolean {
+  #mayBeOnlyReplica(shard: number, isOwn: boolean): boolean {
     const { membership } = this.#deps
     const { ready } = membership.table.rows[shard]!
     const hasIt = (node: number): boolean =>
@@ -247,15 +247,15 @@ export class MemberStorage implements HivePart {
   }
 
   mayWait(shard: number): boolean {
-    return this.#copies !== null && !this.#news.tells(shard)
+    return this.#replicas !== null && !this.#news.tells(shard)
   }
 
   isInUse(shard: number, log: number): boolean {
     return logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
-  continueLog(shard: number, copy: CopyPlace): Promise<CopyPlace | null> {
-    return this.#changes.continueLog(shard, copy)
+  continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
+    return this.#changes.continueLog(shard, replica)
   }
 
   /** Called if the servers have no table: asks the other members whether they have contact with the hive on other servers. */
@@ -284,19 +284,19 @@ export class MemberStorage implements HivePart {
       appender.applied(shard, offset, refusals, isPartial)
     })
     const peers = this.#peers
-    const maker = new CopyMaker({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond })
-    this.#maker = maker
-    const copies = new ShardCopies({
+    const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond })
+    this.#fetcher = fetcher
+    const replicas = new ShardReplicas({
       ...this.#deps,
       workers,
       hiveLog: this.#log,
-      maker,
+      fetcher,
       peers,
-      isTorn: (...copy) => this.#isTorn(...copy),
+      isTorn: (...replica) => this.#isTorn(...replica),
       handOver: (...given) => handOver({ workers, appender, clock }, ...given),
     })
-    this.#copies = copies
-    const own = new CopyAnswers({ ...this.#deps, copies, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
+    this.#replicas = replicas
+    const own = new ReplicaResponder({ ...this.#deps, replicas, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
     this.#log.announceBy(appender)
     membership.onChange(() => this.#useLogs())
     this.#gone = new GoneNews({ membership, clock, logger })
@@ -304,17 +304,17 @@ export class MemberStorage implements HivePart {
     // a node that becomes the first one of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
     this.#early = new EarlySender({ spool: this.#spool!, workers, peers, membership, clock })
-    for (const shard of this.#outdated) copies.renew(shard)
+    for (const shard of this.#outdated) replicas.renew(shard)
     const baseOf: PeerAnswersDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
     const onPlaced = async (): Promise<void> => void (await workers.askAll(operations.maintain, null))
     const sentOf: PeerAnswersDependencies['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
     const bring: PeerAnswersDependencies['bring'] = async (files, from) => {
-      await maker.bring(from, broughtCopy, files)
+      await fetcher.bring(from, broughtTransferId, files)
       await onPlaced()
     }
     const obey: PeerAnswersDependencies['obey'] = (order) => this.obey(order)
     const recordsKept = (): number => this.recordsKept
-    const answers = new PeerAnswers({ ...this.#deps, workers, copies, own, obey, recordsKept, baseOf, sentOf, bring })
+    const answers = new PeerAnswers({ ...this.#deps, workers, replicas, own, obey, recordsKept, baseOf, sentOf, bring })
     this.#answers = answers
     this.#brought = new BroughtBlocks({ ...this.#deps, peers, give: (...given) => answers.give(...given), onPlaced })
     const needs = (): [number, number][] =>
@@ -351,8 +351,8 @@ export class MemberStorage implements HivePart {
     ]
   }
 
-  copies(): readonly ShardCopyStatus[] {
-    return this.#copies?.status() ?? []
+  replicas(): readonly ReplicaStatus[] {
+    return this.#replicas?.status() ?? []
   }
 
   /** Sends an order to all other nodes. Throws if one of them fails. A snapshot does not need silent nodes if others have their shards. */
@@ -369,7 +369,7 @@ export class MemberStorage implements HivePart {
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */
   collectWindow(window: Readonly<{ startMs: number; endMs: number }>, directory: string): Promise<string[]> {
-    return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, maker: this.#maker!, own: this.#answers! })
+    return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, fetcher: this.#fetcher!, own: this.#answers! })
   }
 
   /** The path and handler for requests of other nodes. */
@@ -419,13 +419,13 @@ export class MemberStorage implements HivePart {
     this.#log.announceAgain(shard)
   }
 
-  /** Descriptions of what this node still has to do for its copies; empty if there is nothing. */
+  /** Descriptions of what this node still has to do for its replicas; empty if there is nothing. */
   unsettled(): string[] {
     const { table } = this.#deps.membership
     const { rows } = table
     const owed = rows.filter((_, shard) => this.isFirst(shard) && owedUntilMs(this.#deps.membership, shard) > -Infinity).length
     const lost = rows.filter((_, shard) => this.#workers?.holds(shard) === true && !this.#workers.isFollowing(shard)).length
-    const outdated = this.#copies?.outdated ?? 0
+    const outdated = this.#replicas?.outdated ?? 0
     return [
       ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
       ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),
@@ -440,7 +440,7 @@ export class MemberStorage implements HivePart {
 
   stop(): void {
     this.#changes.stop()
-    this.#copies?.stop()
+    this.#replicas?.stop()
     this.#early?.stop()
     this.#gone?.stop()
     this.#brought?.stop()

@@ -258,7 +258,7 @@ export class Server {
     const admin = adminBackend(storage.workers, storage.appender, { disk, clock, random, dataDirectory })
     member.storage.obey = async (order) =>
       order.kind === 'snapshot' ? void (await admin.snapshot(order.skipHead, order.name)) : admin.cleanTombstones()
-    control.answer(questions.shardCopies, () => member.storage.copies())
+    control.answer(questions.shardReplicas, () => member.storage.replicas())
     control.answer(questions.historyWork, async () => (await history?.work()) ?? [])
     const everyone = askEveryone({ ...member.hive, ask: (channel, question) => control.ask(channel, question), logger })
     roles.askEveryone = everyone.ask
@@ -397,7 +397,7 @@ export class Server {
           : clusterBackend(
               this.#settings.flags['cluster.hive'],
               member.hive.membership,
-              () => ask(questions.shardCopies, null),
+              () => ask(questions.shardReplicas, null),
               () => member.storage.recordsKept,
               () => member.storage.unsettled(),
               () => member.hive.natsFull(),

@@ -217,7 +217,7 @@ export const laterKinds: readonly FaultKind[] = [
   'nodes move to other NATS servers',
   'node is cut off together with its NATS server',
 ]
-/** Kinds after which the others replace the copies of a node, if they last for a minute. */
+/** Kinds after which the others replace the replicas of a node, if they last for a minute. */
 export const absenceKinds: readonly FaultKind[] = [
   'node crashes',
   'node stands still',

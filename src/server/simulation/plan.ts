@@ -28,7 +28,7 @@ const quietMs = 40_000
 const longQuietMs = 100_000
 const laterSeed = 0x1a7e * 2 ** 32
 const absencesSeed = 0xab5e * 2 ** 32
-/** The share of seeds in which nodes are away for long enough to have their copies replaced. */
+/** The share of seeds in which nodes are away for long enough to have their replicas replaced. */
 const absencesShare = 0.1
 const absencesForMs = 180_000
 /** Sizes have their own random numbers, so that a seed plans the same faults with and without them. */

@@ -12,7 +12,7 @@ import type { HivePlan } from './plan.ts'
 import type { Receiver } from './receiver.ts'
 import { clients, type Broken, type Outage, type Workload } from './workload.ts'
 
-/** Newer samples may not have reached all copies yet. */
+/** Newer samples may not have reached all replicas yet. */
 const settledMs = 10_000
 /** Time until all targets have been scraped and all rules have results. */
 const startMs = 15_000
@@ -95,7 +95,7 @@ export async function judge(
   judgeRules(series, world.log, plan, { wallMs, endMs }, tell)
   judgePages(workload, plan, tell)
   if (receiver !== null) judgeReceiver(series, receiver, wallMs, tell)
-  await judgeCopies(world, nodes, endMs, tell)
+  await judgeReplicas(world, nodes, endMs, tell)
   if (workload.reads === 0) tell('nobody could read')
   await judgeLateEnds(world, workload, plan, tell)
   return problems
@@ -106,10 +106,10 @@ function judgeTable(nodes: readonly HiveNode[], tell: Told): void {
   for (const [i, table] of tables.entries()) {
     if (table.revision !== tables[0]!.revision) tell(`${nodes[i]!.name} has another table than ${nodes[0]!.name}`)
   }
-  const { rows, copies, nodes: known } = tables[0]!
+  const { rows, copies: replicas, nodes: known } = tables[0]!
   const members = known.filter(({ state }) => state === 'member').length
   for (const [shard, { ready, learning }] of rows.entries()) {
-    if (ready.length !== Math.min(copies, members) || learning.length > 0)
+    if (ready.length !== Math.min(replicas, members) || learning.length > 0)
       tell(`shard ${shard} has copies on ${ready.join() || 'no node'}, and is being copied to ${learning.join() || 'none'}`)
   }
 }
@@ -344,8 +344,8 @@ function judgeReceiver(series: readonly SeriesColumns[], { times: taken, mixed }
   if (isLacking) for (const request of mixed) tell(`the receiver refused: ${request}`)
 }
 
-/** Checks that all copies of a shard are the same, including those that do not answer queries. */
-async function judgeCopies(world: HiveWorld, nodes: readonly HiveNode[], endMs: number, tell: Told): Promise<void> {
+/** Checks that all replicas of a shard are the same, including those that do not answer queries. */
+async function judgeReplicas(world: HiveWorld, nodes: readonly HiveNode[], endMs: number, tell: Told): Promise<void> {
   for (const [shard, { ready }] of nodes[0]!.membership.table.rows.entries()) {
     const held: string[] = []
     for (const { name, membership, storage } of nodes) {

@@ -17,7 +17,7 @@ export type Written = {
   readonly timeMs: number
   readonly value: number
   ackedMs: number
-  /** Since when queries must see it: a copy has applied it. */
+  /** Since when queries must see it: a replica has applied it. */
   readableMs: number
   isTooOld: boolean
 }

@@ -4,12 +4,12 @@ import type { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts
 import type { RemoteWrite } from '../../../actors/remote-write/manager.ts'
 import type { LogAppender, RecordLog } from '../../../actors/storage-shard/main/appender.ts'
 import type { SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
-import type { OtherCopies } from '../../../actors/storage-shard/main/other-copies.ts'
+import type { OtherReplicas } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 
-/** The functions that differ in a hive: all nodes share the log, this node has copies of some shards, and other nodes answer for the others. */
-export interface HivePart extends OtherCopies {
-  /** The shards of which this node has copies. */
+/** The functions that differ in a hive: all nodes share the log, this node has replicas of some shards, and other nodes answer for the others. */
+export interface HivePart extends OtherReplicas {
+  /** The shards of which this node has replicas. */
   readonly held: readonly number[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
   openLog(): Promise<ReadableLog & RecordLog>
@@ -17,15 +17,15 @@ export interface HivePart extends OtherCopies {
   publisher(newest: number): number
   /** Whether all records that this node has written to a shard have been applied. */
   isSettled(shard: number): boolean
-  /** Called if a copy does not know which series this node's refs stand for: the node then announces them again before the next record. */
+  /** Called if a replica does not know which series this node's refs stand for: the node then announces them again before the next record. */
   announceAgain(shard: number): void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal(): string | null
   /** The log rejects larger records. */
   readonly recordBytesMax: number
-  /** Called when a copy on this node has applied a record. */
+  /** Called when a replica on this node has applied a record. */
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void
-  /** Whether this node is the first one with a copy of a shard, which triggers work that must be done once. */
+  /** Whether this node is the first one with a replica of a shard, which triggers work that must be done once. */
   isFirst(shard: number): boolean
   /** The time from which all nodes have enough disk space for blocks. */
   readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'tell'>

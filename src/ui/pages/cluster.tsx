@@ -1,5 +1,5 @@
-// /cluster: the members of a hive with their data and work, shards that are being copied, and how far copies are behind the log.
-import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ShardCopyStatus } from '../../../protocols/http/cluster-answers.ts'
+// /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
+import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
 import { largest } from '../extremes.ts'
 import { isHive, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
@@ -12,7 +12,7 @@ const behindMin = 50
 export default function ClusterPage() {
   const flags = useFlags()
   const { answer, problem } = useApi<ClusterStatus>(isHive(flags) ? 'api/v1/cluster' : '', {}, 3_000)
-  const copies = useApi<readonly ShardCopyStatus[]>(isHive(flags) ? 'api/promhive/copies' : '', {}, 3_000).answer?.data ?? []
+  const replicas = useApi<readonly ReplicaStatus[]>(isHive(flags) ? 'api/promhive/copies' : '', {}, 3_000).answer?.data ?? []
   if (answer === null) {
     return (
       <>
@@ -53,15 +53,15 @@ export default function ClusterPage() {
         {short > lost && `${short - lost} of ${status.shards.length} shards have fewer than ${status.copies} copies that answer. `}
         {status.shards.length} shards, {status.copies} copies each.
       </p>
-      <Nodes nodes={status.nodes} copies={copies} />
-      <Moves status={status} copies={copies} />
+      <Nodes nodes={status.nodes} copies={replicas} />
+      <Moves status={status} copies={replicas} />
       <h2>Shards</h2>
-      <Shards status={status} copies={copies} />
+      <Shards status={status} copies={replicas} />
     </>
   )
 }
 
-function Nodes({ nodes, copies }: { nodes: readonly ClusterNodeStatus[]; copies: readonly ShardCopyStatus[] }) {
+function Nodes({ nodes, copies: replicas }: { nodes: readonly ClusterNodeStatus[]; copies: readonly ReplicaStatus[] }) {
   return (
     <Facts columns={['Node', 'State', '#Shards', '#Behind the log', '#Share of the work', 'Zone', 'Address']}>
       {nodes.map((node) => (
@@ -79,7 +79,7 @@ function Nodes({ nodes, copies }: { nodes: readonly ClusterNodeStatus[]; copies:
             {node.copying > 0 && ` + ${node.copying}`}
           </td>
           <td class="number">
-            {node.state === 'left' || !node.alive ? '–' : behindText(copies.filter((copy) => copy.node === node.number))}
+            {node.state === 'left' || !node.alive ? '–' : behindText(replicas.filter((copy) => copy.node === node.number))}
           </td>
           <td class="number">{node.workPercent} %</td>
           <td>{node.zone || '–'}</td>
@@ -90,12 +90,12 @@ function Nodes({ nodes, copies }: { nodes: readonly ClusterNodeStatus[]; copies:
   )
 }
 
-function behindText(copies: readonly ShardCopyStatus[]): string {
-  const most = Math.max(0, largest(copies.map(({ behind }) => behind)))
+function behindText(replicas: readonly ReplicaStatus[]): string {
+  const most = Math.max(0, largest(replicas.map(({ behind }) => behind)))
   return most < behindMin ? 'level' : `${countText(most)} records`
 }
 
-function Moves({ status, copies }: { status: ClusterStatus; copies: readonly ShardCopyStatus[] }) {
+function Moves({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
   const numberOf = new Map(status.nodes.map(({ name, number }) => [name, number]))
   const moves = status.shards.flatMap(({ copying, ready }, shard) => copying.map((node) => ({ shard, node, from: ready })))
   if (moves.length === 0) return null
@@ -104,7 +104,7 @@ function Moves({ status, copies }: { status: ClusterStatus; copies: readonly Sha
       <h2>On their way</h2>
       <ol class="story">
         {moves.map(({ shard, node, from }) => {
-          const copy = copies.find((one) => one.shard === shard && one.node === numberOf.get(node))
+          const copy = replicas.find((one) => one.shard === shard && one.node === numberOf.get(node))
           return (
             <li key={`${shard} ${node}`}>
               <span>shard {shard}</span>
@@ -128,8 +128,8 @@ function Moves({ status, copies }: { status: ClusterStatus; copies: readonly Sha
   )
 }
 
-/** A table with a column for each node, which shows the distribution of copies. */
-function Shards({ status, copies }: { status: ClusterStatus; copies: readonly ShardCopyStatus[] }) {
+/** A table with a column for each node, which shows the distribution of replicas. */
+function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
   const nodes = status.nodes.filter(({ state }) => state !== 'left')
   return (
     <Facts columns={['#Shard', ...nodes.map(({ name }) => name)]} look="shards">
@@ -137,7 +137,7 @@ function Shards({ status, copies }: { status: ClusterStatus; copies: readonly Sh
         <tr key={shard}>
           <th class="number">{shard}</th>
           {nodes.map(({ name, number, alive }) => {
-            const behind = copies.find((copy) => copy.shard === shard && copy.node === number)?.behind ?? 0
+            const behind = replicas.find((copy) => copy.shard === shard && copy.node === number)?.behind ?? 0
             return (
               <td key={name}>
                 {ready.includes(name) && !alive ? (

@@ -1,4 +1,4 @@
-// What is gone for good where a log begins behind the best copy that is left.
+// What is gone for good where a log begins behind the best replica that is left.
 import { expect, it } from 'vitest'
 import {
   goneBehind,
@@ -33,7 +33,7 @@ it.each([
   expect(gone).toEqual(records === undefined ? undefined : { records, fromMs: 5_000, toMs: 9_000 })
 })
 
-it('says that all there was is gone where a copy has no samples', () => {
+it('says that all there was is gone where a replica has no samples', () => {
   expect(goneBehind(first, { offset: 0, applied: [3], isTorn: true, newestMs: -Infinity, nowMs: 9_000 }).fromMs).toBe(0)
 })
 
@@ -69,7 +69,7 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
   expect([one.logs[0].owed.nodes, untilMs(withBrought(one, 3)), withBrought(one, 2)]).toEqual([[3], -Infinity, null])
 })
 
-it('remembers copies that began a log with more records than the copy from which it is continued', () => {
+it('remembers replicas that began a log with more records than the replica from which it is continued', () => {
   const row = withBase(withNewLog(first, 2, 1, { first: 1_000, base: 50 }), 1, { first: 1_000, base: 45 })
   expect([strayOf(row, 1), strayOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
   expect(strayOf(withBrought(row, 2), 2)).toBe(null)

@@ -41,7 +41,7 @@ it('all nodes are the first of equally many shards', () => {
   expect([1, 2, 3].map((node) => rows.filter(({ ready }) => ready[0] === node).length).toSorted((a, b) => a - b)).toEqual([5, 5, 6])
 })
 
-it('a draining node keeps its copies until others have them', () => {
+it('a draining node keeps its replicas until others have them', () => {
   const rows = [[[1, 2]], [[1, 3]], [[2, 3]]]
   const nodes = [{ number: 1 }, { number: 2 }, { number: 3, state: 'draining' }]
   const first = planShards(table(nodes, rows), () => true)
@@ -49,7 +49,7 @@ it('a draining node keeps its copies until others have them', () => {
   expect(loads(settle(table(nodes, rows)))).toEqual([3, 3, 0])
 })
 
-it('copies lie in different zones', () => {
+it('replicas lie in different zones', () => {
   const nodes = [1, 2, 3, 4].map((number) => ({ number, zone: number < 3 ? 'a' : 'b' }))
   const { rows } = settle(
     table(
@@ -60,7 +60,7 @@ it('copies lie in different zones', () => {
   for (const { ready } of rows) expect(new Set(ready.map((node) => node < 3))).toHaveProperty('size', 2)
 })
 
-it('whatever the table, planning ends with all copies, even and without a lost last copy', () => {
+it('whatever the table, planning ends with all replicas, even and without a lost last replica', () => {
   fc.assert(
     fc.property(
       fc.array(fc.constantFrom('member', 'member', 'member', 'draining'), { minLength: 1, maxLength: 8 }),
@@ -86,7 +86,7 @@ it('whatever the table, planning ends with all copies, even and without a lost l
   )
 })
 
-it('a shard whose copies are all away goes on with what its log has, until one is back or given up', () => {
+it('a shard whose replicas are all away goes on with what its log has, until one is back or given up', () => {
   const nodes = [{ number: 1 }, { number: 2 }, { number: 3 }, { number: 4 }]
   const start = table(nodes, [[[3, 4]], [[4, 3]], [[1, 3]]])
   const isHere = (node) => node < 3
@@ -99,7 +99,7 @@ it('a shard whose copies are all away goes on with what its log has, until one i
     { ready: [1, 3], learning: [] },
   ])
   const now = { ...start, rows }
-  // nobody makes whole copies of what nobody has
+  // nobody makes in-sync replicas of what nobody has
   expect(planShards(now, isHere).slice(0, 2)).toEqual(rows.slice(0, 2))
   expect(plan(now, isHere, () => true)).toBe(rows)
   // a node that is back does not end it by itself: it may have much to catch up with
@@ -149,7 +149,7 @@ it('says which part of the work a node has by what the slots weigh, not by how m
   expect(percent([0, 0, 10, 10])).toEqual([[1, 50], [2, 50]]) // prettier-ignore
 })
 
-it('copies that were made while there was one zone come apart when another one joins', () => {
+it('replicas that were made while there was one zone come apart when another one joins', () => {
   const node = (number, zone) => ({ number, name: String(number), zone, address: '', state: 'member' })
   let rows = Array.from({ length: 16 }, () => ({ ready: [1, 2], learning: [] }))
   const nodes = [node(1, 'a'), node(2, 'a'), node(3, 'b')]

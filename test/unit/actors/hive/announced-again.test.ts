@@ -1,4 +1,4 @@
-// A copy of a shard that begins in the middle of the log has missed which series the refs of writers stand for. Whoever writes hears of that, and announces them again.
+// A replica of a shard that begins in the middle of the log has missed which series the refs of writers stand for. Whoever writes hears of that, and announces them again.
 import { expect, it } from 'vitest'
 import { HiveLog } from '../../../../actors/hive/hive-log.ts'
 import { LogAppender } from '../../../../actors/storage-shard/main/appender.ts'
@@ -13,18 +13,18 @@ import { ChunkStore } from '../../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../../src/tsdb/head/head.ts'
 
-it('series that a new copy does not know are announced again', async () => {
+it('series that a new replica does not know are announced again', async () => {
   const clock = simulatedClock(1_000_000)
-  const newCopy = () => {
+  const newReplica = () => {
     const chunks = new ChunkStore(simulatedDisk(seededRng(1)), () => '/chunks', 1 << 20)
     return new Shard(0, new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 1e8 }), new ExemplarRing(0), silentLogger)
   }
-  let copy = newCopy()
+  let replica = newReplica()
   let offset = 0
   const append = async (_, bytes, { publisher, sequence }) => {
     const refusals = []
     const at = ++offset
-    copy.apply(at, publisher, sequence, bytes, new Float64Array(countsLength), refusals)
+    replica.apply(at, publisher, sequence, bytes, new Float64Array(countsLength), refusals)
     clock.after(1, () => appender.applied(0, at, refusals.length === 0 ? null : Uint32Array.from(refusals)))
     return { kind: 'ok', offset: at }
   }
@@ -46,13 +46,13 @@ it('series that a new copy does not know are announced again', async () => {
     return outcome
   }
   expect(await write()).toBe(2)
-  expect(copy.lacksUntilMs).toBe(-Infinity)
-  copy = newCopy()
-  copy.skip(offset)
+  expect(replica.lacksUntilMs).toBe(-Infinity)
+  replica = newReplica()
+  replica.skip(offset)
   // whoever can send samples again does so
   expect([await write(), await write(), await write()]).toEqual(['UNAVAILABLE', 2, 2])
-  expect(copy.totals[0]).toBe(4)
-  expect(copy.lacksUntilMs).toBe(1_020_001)
+  expect(replica.totals[0]).toBe(4)
+  expect(replica.lacksUntilMs).toBe(1_020_001)
 })
 
 it('a ref that was released gets no other series while records of the first one may still arrive', () => {

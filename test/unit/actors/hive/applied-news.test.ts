@@ -31,7 +31,7 @@ it('the first living node of a shard tells its writers', async () => {
   expect(await applied(4)).toEqual(['1 tells hive.applied.3'])
 })
 
-it('a writer learns that a report is that of a partial copy', async () => {
+it('a writer learns that a report is that of a partial replica', async () => {
   const clock = simulatedClock(1.7e12)
   const listeners = new Map()
   const bus = { publish: (subject, message) => listeners.get(subject)(message), subscribe: (subject, hear) => listeners.set(subject, hear) }

@@ -1,8 +1,8 @@
-// Until when a copy has all records of its log.
+// Until when a replica has all records of its log.
 import { expect, it } from 'vitest'
 import { ConfirmedEnds } from '../../../../actors/hive/confirmed-ends.ts'
 
-it('counts a confirmed end when the copy has reached it, and only for its shard', () => {
+it('counts a confirmed end when the replica has reached it, and only for its shard', () => {
   const ends = new ConfirmedEnds()
   ends.receive(0, 5)
   ends.confirm(0, 5, 1_000)

@@ -60,12 +60,12 @@ it('shows records in their order, many at a time, and waits for those who answer
 })
 
 it.each([10, 3 << 20])(
-  'gives a node that has lost records of %i bytes all of them again, until copies have applied them',
+  'gives a node that has lost records of %i bytes all of them again, until replicas have applied them',
   async (bytes) => {
     const { clock, world, send } = hive(bytes)
     for (let i = 0; i < 5; i++) void send()
     await clock.advance(500)
-    // the node has no copy for a while
+    // the node has no replica for a while
     world.seen[2] = null
     world.requests = 0
     await clock.advance(10_000)

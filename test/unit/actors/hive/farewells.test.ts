@@ -1,4 +1,4 @@
-// Series of a node that has left the hive for good go from memory, by the log, so that all copies let go of them alike.
+// Series of a node that has left the hive for good go from memory, by the log, so that all replicas let go of them alike.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'

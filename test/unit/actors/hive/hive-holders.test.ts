@@ -21,7 +21,7 @@ const table = {
 
 /**
  * A hive as node 1 sees it. `asked` lists the requests: node:shards, then `?` where the node first looks up the ends of the logs, `!` where no other node could
- * answer, and `~` where partial copies may.
+ * answer, and `~` where partial replicas may.
  */
 function hive({
   dead = [],
@@ -89,9 +89,9 @@ it.each([
   ['each shard is read from its first node', {}, ['1:0', '2:1', '3:2'], '0 of 1, 1 of 2, 2 of 3'],
   ['a dead node is not asked', { dead: [3] }, ['1:0,2?', '2:1'], '0 of 1, 1 of 2, 2 of 1'],
   ['another node is asked where one fails', { failing: [2] }, ['1:0', '2:1', '3:2', '3:1?'], '0 of 1, 1 of 3, 2 of 3'],
-  ['other copies are better than those of a node that is cut off', { cutOff: [1] }, ['2:0,1?', '3:2'], '0 of 2, 1 of 2, 2 of 3'],
+  ['other replicas are better than those of a node that is cut off', { cutOff: [1] }, ['2:0,1?', '3:2'], '0 of 2, 1 of 2, 2 of 3'],
   [
-    'ends are looked up where copies are moving',
+    'ends are looked up where replicas are moving',
     { rows: [{ ready: [1, 2], learning: [3] }, { ready: [2, 3, 1], learning: [] }, table.rows[2]] },
     ['1:0?', '2:1?', '3:2'],
     '0 of 1, 1 of 2, 2 of 3',
@@ -153,7 +153,7 @@ it.each([
   ['says which samples it lacks', {}, lackingMs, '1 of 3', 'samples from before 2023-11-14T22:03:20.000Z may be missing'],
   ['is not read for a value over the whole range', { needsWholeRange: true }, lackingMs, '', 'the series of 1 of 3 shards are missing'],
   ['lacks nothing that the query needs', { needsWholeRange: true }, nowMs - 7_200_000, '1 of 3', undefined],
-])('a partial copy %s', async (_, options, lacking, answer, warning) => {
+])('a partial replica %s', async (_, options, lacking, answer, warning) => {
   const { query } = hive({ dead: [2], rows: partial, lacking })
   const gaps = gapsOf(options)
   expect(await query(gaps)).toBe(['0 of 1', answer, '2 of 3'].filter((one) => one !== '').join(', '))

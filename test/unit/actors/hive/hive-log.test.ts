@@ -1,4 +1,4 @@
-// What the servers took just before they went away comes to no copy until they are back: readers see it before, and wait for it no longer.
+// What the servers took just before they went away comes to no replica until they are back: readers see it before, and wait for it no longer.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
@@ -8,7 +8,7 @@ import { openEmbeddedLog } from '../../../../cluster/embedded/log.ts'
 import { HiveLog } from '../../../../actors/hive/hive-log.ts'
 import { Spool } from '../../../../actors/hive/spool.ts'
 
-it('shows what no copy has applied', async () => {
+it('shows what no replica has applied', async () => {
   const clock = simulatedClock(1.7e12)
   const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
   let isAway = false

@@ -1,4 +1,4 @@
-// Who begins a new log for a shard whose log is lost, while no node with a whole copy answers.
+// Who begins a new log for a shard whose log is lost, while no node with an in-sync replica answers.
 import { expect, it } from 'vitest'
 import { LogChanges } from '../../../../actors/hive/log-changes.ts'
 import { PromhiveError } from '../../../../src/base/errors.ts'
@@ -7,10 +7,10 @@ import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 const away = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'no answer'))
 
 it.each([
-  ['whole copy', { ready: [1, 2], learning: [] }, true],
-  ['copy that was to be made anew', { ready: [2], learning: [1] }, true],
-  // what whole ones have from before its beginning would be lost
-  ['partial copy', { ready: [2, 3], learning: [], partial: [1] }, false],
+  ['in-sync replica', { ready: [1, 2], learning: [] }, true],
+  ['replica that was to be made anew', { ready: [2], learning: [1] }, true],
+  // what in-sync ones have from before its beginning would be lost
+  ['partial replica', { ready: [2, 3], learning: [], partial: [1] }, false],
 ])('a %s: %j begins one: %s', async (_, row, isWanted) => {
   const clock = simulatedClock()
   let changed = row

@@ -1,4 +1,4 @@
-// What comes for the copies of a node is on its disk a second later, and is read from there after a power cut.
+// What comes for the replicas of a node is on its disk a second later, and is read from there after a power cut.
 import { expect, it } from 'vitest'
 import { ReceivedRecords } from '../../../../actors/hive/received-records.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'

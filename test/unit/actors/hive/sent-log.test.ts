@@ -53,7 +53,7 @@ it.each([
   expect(await read(from)).toEqual(offsets)
 })
 
-it('reads from the servers what a copy that was made anew did not hear', async () => {
+it('reads from the servers what a replica that was made anew did not hear', async () => {
   const { take, replace, read, sent } = logs()
   take(5, 6, 7)
   replace(first, first + 1, first + 2)

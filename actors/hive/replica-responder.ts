@@ -1,4 +1,4 @@
-// Answers requests of this and other nodes from this node's copies of shards, when these have applied all earlier records.
+// Answers requests of this and other nodes from this node's replicas of shards, when these have applied all earlier records.
 import { encodeTable } from '../../protocols/bus/cluster-table.ts'
 import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
@@ -9,12 +9,12 @@ import type { Membership } from '../membership/membership.ts'
 import type { Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { showEarly } from './early-sender.ts'
-import { settledMs, type Asked, type OwnCopies } from './hive-holders.ts'
+import { settledMs, type Asked, type OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
-import type { ShardCopies } from './shard-copies.ts'
+import type { ShardReplicas } from './shard-replicas.ts'
 
-export type CopyAnswersDependencies = Readonly<{
-  copies: Pick<ShardCopies, 'isInUse' | 'isMoving' | 'movesOf'>
+export type ReplicaResponderDependencies = Readonly<{
+  replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
   workers: StorageWorkers
   membership: Membership
   hiveLog: HiveLog
@@ -27,16 +27,16 @@ export type CopyAnswersDependencies = Readonly<{
 /** How long a query waits for earlier writes to be applied. */
 const appliedWaitMs = 2_000
 const patientWaitMs = 10_000
-/** A copy that lacks more records than this is still catching up. */
+/** A replica that lacks more records than this is still catching up. */
 const behindMax = 20
 const appliedLookMs = 5
 /** How long an answer to another node waits for the end of a log from the servers. */
 const lookWaitMs = 1_000
 
-export class CopyAnswers implements OwnCopies {
-  readonly #deps: CopyAnswersDependencies
+export class ReplicaResponder implements OwnReplicas {
+  readonly #deps: ReplicaResponderDependencies
 
-  constructor(deps: CopyAnswersDependencies) {
+  constructor(deps: ReplicaResponderDependencies) {
     this.#deps = deps
   }
 
@@ -65,20 +65,20 @@ export class CopyAnswers implements OwnCopies {
     { shards, offsets, isLookedUp, isPatient, isPartial = false }: Asked,
     signal?: Cancellation,
   ): Promise<A[]> {
-    const { copies, workers, membership, log } = this.#deps
+    const { replicas, workers, membership, log } = this.#deps
     const { isCutOff } = membership
-    // a node that is cut off misses other nodes' writes, so only callers that know this may use its copies
+    // a node that is cut off misses other nodes' writes, so only callers that know this may use its replicas
     if (isCutOff && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node has no contact to the servers of the hive')
-    const moves = shards.map((shard) => copies.movesOf(shard))
+    const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.hurry(shards)
     await Promise.all(
       shards.map(async (shard, i) => {
         const { ready, partial = [] } = membership.table.rows[shard]!
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
-        if (!isNamed || !copies.isInUse(shard) || copies.isMoving(shard))
+        if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no whole copy`, { shard })
-        // other nodes may have continued in a log that this copy does not follow
+        // other nodes may have continued in a log that this replica does not follow
         if (!isPatient && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: the servers have lost its log`, { shard })
         const end = log.end(shard)
@@ -89,8 +89,8 @@ export class CopyAnswers implements OwnCopies {
       }),
     )
     const answers = await workers.askAbout(shards, operation, question, signal)
-    // the answers may lack a copy that was dropped in the meantime
-    const moved = shards.find((shard, i) => copies.movesOf(shard) !== moves[i])
+    // the answers may lack a replica that was dropped in the meantime
+    const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the copy of shard ${moved} was moved in the meantime`, { shard: moved })
     return answers
@@ -131,7 +131,7 @@ export class CopyAnswers implements OwnCopies {
   }
 
   /**
-   * Whether a copy may lack records that another node acknowledged while it stood in for this one. That is so until the servers confirm the end of this
+   * Whether a replica may lack records that another node acknowledged while it stood in for this one. That is so until the servers confirm the end of this
    * shard's log: after a split, they answer for some logs long before others. A node that is cut off together with its server still hears its own beats.
    */
   #mayLack(shard: number): boolean {

@@ -1,4 +1,4 @@
-// Creates a copy of a shard from another node's files: fetches all of them into a separate directory, then moves each to its place, the shard's
+// Creates a replica of a shard from another node's files: fetches all of them into a separate directory, then moves each to its place, the shard's
 // directory last. Files that were complete before an interruption are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
@@ -6,24 +6,24 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { blockNames, deleteBlock } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
-import type { CopiedFile, ShardCopy } from '../../protocols/bus/peer-message.ts'
+import type { CopiedFile, FileTransfer } from '../../protocols/bus/peer-message.ts'
 import { shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
 
-export type CopyMakerDependencies = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
+export type ReplicaFetcherDependencies = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
 
 const partBytes = 4 << 20
 const deadlineMs = 30_000
 
-export class CopyMaker {
-  readonly #deps: CopyMakerDependencies
+export class ReplicaFetcher {
+  readonly #deps: ReplicaFetcherDependencies
   /** When the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
   bytesFetched = 0
-  /** Bytes of the copies that are being made, by shard. */
+  /** Bytes of the replicas that are being made, by shard. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
-  constructor(deps: CopyMakerDependencies) {
+  constructor(deps: ReplicaFetcherDependencies) {
     this.#deps = deps
   }
 
@@ -31,7 +31,7 @@ export class CopyMaker {
    * Resolves when all files are in their places. The caller releases the other node's files when the shard follows its log. The files and the log together
    * must have all records up to `until`.
    * @param clear removes this node's old files of the shard, once the new ones are fetched.
-   * @param reusesBlocks false if this node's blocks of the shard may lack samples: they have the same names as those of a whole copy.
+   * @param reusesBlocks false if this node's blocks of the shard may lack samples: they have the same names as those of an in-sync replica.
    */
   async make(
     shard: number,
@@ -41,16 +41,17 @@ export class CopyMaker {
   ): Promise<{ release: () => Promise<void>; until: number }> {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
-    const { copy, files: all, until = 0 } = (await peers.ask(from, { kind: 'copy', shard }, deadlineMs)) as ShardCopy
+    const { copy: transferId, files: all, until = 0 } = (await peers.ask(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
     const reused = new Set<string>()
     for (const [block, own] of Map.groupBy(all, ({ name }) => blockOf(name))) {
       const path = `${dataDirectory}/${block}`
       if (block === '' || !disk.exists(path)) continue
-      // copies that followed different logs may have cut different blocks of the same window
+      // replicas that followed different logs may have cut different blocks of the same window
       if (!isOf(disk, path, shard) || (reusesBlocks && own.every((file) => hasSize(disk, dataDirectory, file)))) reused.add(block)
     }
     const files = all.filter(({ name }) => !reused.has(blockOf(name)))
-    const release = async (): Promise<void> => void (await peers.ask(from, { kind: 'release', copy }, deadlineMs).catch(() => {}))
+    const release = async (): Promise<void> =>
+      void (await peers.ask(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
     const progress = { fetched: 0, all: files.reduce((sum, { bytes }) => sum + bytes, 0) }
     this.progress.set(shard, progress)
     try {
@@ -58,7 +59,7 @@ export class CopyMaker {
       makeDurableDirectory(disk, `${directory}/blocks`)
       const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
-      for (const file of files) await this.#file(directory, copy, file, from, progress)
+      for (const file of files) await this.#file(directory, transferId, file, from, progress)
       await clear()
       this.#place(shard, directory, reused)
       return { release, until }
@@ -71,22 +72,28 @@ export class CopyMaker {
   }
 
   /** Fetches files from another node into a separate directory. */
-  async fetchGiven(from: number, { copy, files }: ShardCopy, directory: string): Promise<void> {
-    for (const file of files) await this.#file(directory, copy, file, from, { fetched: 0 })
+  async fetchGiven(from: number, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
+    for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
   }
 
   /** Fetches the blocks that another node had before it joined the hive, except those that this node has already. */
-  async bring(from: number, copy: string, files: readonly CopiedFile[]): Promise<void> {
+  async bring(from: number, transferId: string, files: readonly CopiedFile[]): Promise<void> {
     const { disk, dataDirectory } = this.#deps
-    const directory = `${dataDirectory}/promhive/incoming/${copy}-${from}`
+    const directory = `${dataDirectory}/promhive/incoming/${transferId}-${from}`
     const wanted = files.filter(({ name }) => !isHere(disk, dataDirectory, name))
     makeDurableDirectory(disk, `${directory}/blocks`)
-    for (const file of wanted) await this.#file(directory, copy, file, from, { fetched: 0 })
+    for (const file of wanted) await this.#file(directory, transferId, file, from, { fetched: 0 })
     this.#placeBlocks(directory)
     disk.remove(directory)
   }
 
-  async #file(directory: string, copy: string, { name, bytes }: CopiedFile, from: number, progress: { fetched: number }): Promise<void> {
+  async #file(
+    directory: string,
+    transferId: string,
+    { name, bytes }: CopiedFile,
+    from: number,
+    progress: { fetched: number },
+  ): Promise<void> {
     const { peers, disk } = this.#deps
     const path = `${directory}/${name}`
     if (disk.exists(path) && disk.stat(path).sizeBytes === bytes) {
@@ -98,7 +105,11 @@ export class CopyMaker {
     const file = disk.open(`${path}.part`, 'create')
     try {
       for (let position = 0; position < bytes;) {
-        const part = (await peers.ask(from, { kind: 'read', copy, name, position, bytesMax: partBytes }, deadlineMs)) as Uint8Array
+        const part = (await peers.ask(
+          from,
+          { kind: 'read', copy: transferId, name, position, bytesMax: partBytes },
+          deadlineMs,
+        )) as Uint8Array
         file.write(part, position)
         position += part.length
         progress.fetched += part.length
@@ -121,7 +132,7 @@ export class CopyMaker {
     if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
   }
 
-  /** Removes files that an earlier copy of a shard may have left. */
+  /** Removes files that an earlier replica of a shard may have left. */
   clear(shard: number): void {
     const { disk, dataDirectory } = this.#deps
     for (const name of blockNames(disk, dataDirectory))

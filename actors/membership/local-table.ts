@@ -12,7 +12,7 @@ import { replaceFile, type Disk } from '../../src/ports/disk.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 
-export type TableCopyDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
+export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
 
 const fileShape = object({ check: count, table: text })
 const retryMs = 500
@@ -21,8 +21,8 @@ const outageMs = 10_000
 /** How far a restored table's revision is ahead, so that members that still change the old table never reach it. */
 export const revisionsAhead = 1_000_000
 
-export class TableCopy {
-  readonly #deps: TableCopyDependencies
+export class LocalTable {
+  readonly #deps: LocalTableDependencies
   readonly #handlers = new Set<(table: ClusterTable) => void>()
   #table: ClusterTable | null
   /** The servers' version number of the newest value read from them; 0: they had none. */
@@ -39,7 +39,7 @@ export class TableCopy {
   #backMs = -Infinity
 
   /** @param isMember whether this node has been in the hive before. */
-  constructor(deps: TableCopyDependencies, isMember: boolean) {
+  constructor(deps: LocalTableDependencies, isMember: boolean) {
     this.#deps = deps
     this.#isKept = isMember
     this.#answeredMs = deps.clock.monotonicMs()
@@ -189,7 +189,7 @@ export class TableCopy {
   }
 }
 
-function readFile({ disk, path, logger }: TableCopyDependencies): ClusterTable | null {
+function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable | null {
   if (!disk.exists(path)) return null
   try {
     const { check, table } = fileShape(JSON.parse(utf8Text(disk.read(path))), '')
@@ -202,7 +202,7 @@ function readFile({ disk, path, logger }: TableCopyDependencies): ClusterTable |
   }
 }
 
-function writeFile({ disk, path }: TableCopyDependencies, table: ClusterTable): void {
+function writeFile({ disk, path }: LocalTableDependencies, table: ClusterTable): void {
   const bytes = encodeTable(table)
   replaceFile(disk, path, utf8Bytes(JSON.stringify({ check: crc32c(bytes), table: utf8Text(bytes) })))
 }

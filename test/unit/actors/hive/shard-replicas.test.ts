@@ -1,15 +1,15 @@
-// What a node does with its copy of a shard, for each thing that the table of the hive may say and each copy that the node may have.
+// What a node does with its replica of a shard, for each thing that the table of the hive may say and each replica that the node may have.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { CopyAnswers } from '../../../../actors/hive/copy-answers.ts'
-import { ShardCopies } from '../../../../actors/hive/shard-copies.ts'
+import { ReplicaResponder } from '../../../../actors/hive/replica-responder.ts'
+import { ShardReplicas } from '../../../../actors/hive/shard-replicas.ts'
 
-/** Node 1 with a copy of each shard in `held`; `done` lists what it has the storage and the table do. */
+/** Node 1 with a replica of each shard in `held`; `done` lists what it has the storage and the table do. */
 function node(rows, held, changes = {}) {
   const clock = simulatedClock(1.7e12)
   const done = []
-  const copies = new Map(held.map((log, shard) => [shard, log]).filter(([, log]) => log !== undefined))
+  const replicas = new Map(held.map((log, shard) => [shard, log]).filter(([, log]) => log !== undefined))
   const change = (what, to) => async (shard) => {
     done.push(`${what} ${shard}`)
     membership.table.rows[shard] = { ...membership.table.rows[shard], ready: [2], learning: [], partial: [], ...to }
@@ -29,17 +29,17 @@ function node(rows, held, changes = {}) {
     changeLogs: async () => {},
   }
   const workers = {
-    holds: (shard) => copies.has(shard),
-    placeOf: (shard) => (copies.has(shard) ? { log: copies.get(shard), offset: 5 } : null),
-    hold: async (shard) => void (done.push(`open ${shard}`), copies.set(shard, 1)),
-    drop: async (shard) => void (done.push(`drop ${shard}`), copies.delete(shard)),
+    holds: (shard) => replicas.has(shard),
+    placeOf: (shard) => (replicas.has(shard) ? { log: replicas.get(shard), offset: 5 } : null),
+    hold: async (shard) => void (done.push(`open ${shard}`), replicas.set(shard, 1)),
+    drop: async (shard) => void (done.push(`drop ${shard}`), replicas.delete(shard)),
     isFollowing: () => true,
     appliedTo: () => 5,
     receivedTo: () => 5,
     hurry: () => {},
     askAbout: (_, { name }) => clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
   }
-  const maker = {
+  const fetcher = {
     progress: new Map(),
     clear: () => {},
     make: async (shard, from, clear) => {
@@ -51,13 +51,13 @@ function node(rows, held, changes = {}) {
   const hiveLog = { forget() {}, refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } }
   const log = { end: () => 5, refresh: async () => {} }
   const peers = { ask: async () => [] }
-  const parts = { membership, workers, maker, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
-  return { ...parts, copies: new ShardCopies(parts), done }
+  const parts = { membership, workers, fetcher, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
+  return { ...parts, replicas: new ShardReplicas(parts), done }
 }
 
 const whole = ['fetch 0 from 2', 'open 0', 'release 0', 'promote 0']
 const rows = [
-  // what the table says of node 1, its copy: undefined, of log 1 or of a former log; what the node does
+  // what the table says of node 1, its replica: undefined, of log 1 or of a former log; what the node does
   [{ ready: [2], learning: [1] }, undefined, whole],
   [{ ready: [2], learning: [1] }, 1, ['promote 0']],
   [{ ready: [2], learning: [1] }, 9, []],
@@ -77,43 +77,43 @@ const rows = [
   [{ ready: [2], learning: [] }, 9, []],
 ]
 
-it.each(rows)('%j with a copy of log %s', async (row, log, expected) => {
+it.each(rows)('%j with a replica of log %s', async (row, log, expected) => {
   const { clock, done } = node([row], [log])
   await clock.advance(100)
   expect(done).toEqual(expected)
 })
 
-it('replaces a partial copy where it is to have a whole one', async () => {
+it('replaces a partial replica where it is to have an in-sync one', async () => {
   const { clock, done } = node([{ ready: [2], learning: [1] }], [1], { lacking: [[0, 1.6e12]] })
   await clock.advance(100)
   expect(done).toEqual(['drop 0', ...whole])
 })
 
-it('makes an outdated copy anew', async () => {
-  const { clock, copies, done } = node([{ ready: [1, 2], learning: [] }], [1])
-  copies.renew(0)
-  expect(copies.outdated).toBe(1)
+it('makes an outdated replica anew', async () => {
+  const { clock, replicas, done } = node([{ ready: [1, 2], learning: [] }], [1])
+  replicas.renew(0)
+  expect(replicas.outdated).toBe(1)
   await clock.advance(100)
   expect(done).toEqual(['demote 0', 'drop 0', ...whole])
-  expect(copies.outdated).toBe(0)
+  expect(replicas.outdated).toBe(0)
 })
 
-it('makes two copies at a time, and waits after a failure', async () => {
+it('makes two replicas at a time, and waits after a failure', async () => {
   const row = { ready: [2], learning: [1] }
-  const maker = { progress: new Map(), make: () => Promise.reject(new Error('the other node ends')) }
-  const { clock, copies } = node([row, row, row], [], { maker })
-  const moving = () => [0, 1, 2].filter((shard) => copies.isMoving(shard))
+  const fetcher = { progress: new Map(), make: () => Promise.reject(new Error('the other node ends')) }
+  const { clock, replicas } = node([row, row, row], [], { fetcher })
+  const moving = () => [0, 1, 2].filter((shard) => replicas.isMoving(shard))
   await clock.advance(1_900)
   expect(moving()).toEqual([0, 1])
-  maker.make = async () => ({ release: async () => {} })
+  fetcher.make = async () => ({ release: async () => {} })
   await clock.advance(2_000)
   expect(moving()).toEqual([])
-  expect([0, 1, 2].map((shard) => copies.isInUse(shard))).toEqual([true, true, true])
+  expect([0, 1, 2].map((shard) => replicas.isInUse(shard))).toEqual([true, true, true])
 })
 
-it('gives no answer that lacks a copy which was dropped meanwhile', async () => {
+it('gives no answer that lacks a replica which was dropped meanwhile', async () => {
   const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
-  const answers = new CopyAnswers({ clock, membership, ...parts })
+  const answers = new ReplicaResponder({ clock, membership, ...parts })
   const ask = () => {
     const answer = answers.ask({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false })
     answer.catch(() => {})
@@ -143,7 +143,7 @@ it.each([
   Object.assign(membership, { steadyMs, unclaimedMs: () => unclaimedMs })
   const endOf = () => Promise.reject(new Error('refuses'))
   Object.assign(parts.hiveLog, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
-  const answers = new CopyAnswers({ clock, membership, ...parts })
+  const answers = new ReplicaResponder({ clock, membership, ...parts })
   const outcome = answers.ask({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false }).then(
     () => 'answers',
     ({ message }) => message,
