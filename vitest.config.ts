@@ -1,10 +1,15 @@
+import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 
-/** Tests of functions and classes that leave nothing behind: one process runs many files, and loads the sources once. */
-const together = ['test/unit/**/*.test.ts', 'test/promql/**/*.test.ts', 'test/conformance/**/*.test.ts']
-const all = ['test/**/*.test.ts']
+// These tests leave nothing behind. One process runs many of their files, so it loads and optimizes the sources once.
+// The soak test is excluded because it measures the memory of its process
+const simulated = ['test/sim/!(soak).test.ts']
+const unit = ['test/{unit,conformance,tidy}/**/*.test.ts']
 
-/** One run for everything: small benches and conformance included, so nothing rots. Two cores: three workers, as many tests wait for other programs. */
+const root = import.meta.dirname.replaceAll('\\', '/')
+/** The program's sources, except for the web application, whose JSX Node cannot load. */
+const sources = new RegExp(`${root.replace(/[^\w/]/g, '\\$&')}/(actors|cluster|protocols|src(?!/ui/))/`)
+
 export default defineConfig({
   test: {
     setupFiles: ['./test/support/seed.ts'],
@@ -12,13 +17,20 @@ export default defineConfig({
     testTimeout: 60_000 + 3_000 * Number(process.env['FUZZ'] ?? 0),
     hookTimeout: 60_000,
     pool: 'forks',
+    // Node loads the sources itself, as in production. Vite would turn each use of an import into the call of a getter
+    server: { deps: { external: [sources] } },
+    // Without the cache, each process and each storage thread would strip the types of hundreds of files again
+    env: { NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/node') },
     // Simulations of crashes make much garbage: a tenth less CPU time
     execArgv: ['--min-semi-space-size=16', '--max-semi-space-size=64'],
-    maxWorkers: 3,
+    // Twice the cores of a small machine, because many tests wait for other programs
+    maxWorkers: 4,
     reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/summary-reporter.ts'],
+    // Projects start in the order of their names. The long files come first, and the short ones fill the gaps at the end
     projects: [
-      { extends: true, test: { name: 'parts', include: together, isolate: false } },
-      { extends: true, test: { name: 'whole', include: all, exclude: together } },
+      { extends: true, test: { name: 'isolated', include: ['test/**/*.test.ts'], exclude: [...simulated, ...unit] } },
+      { extends: true, test: { name: 'simulated', include: simulated, isolate: false } },
+      { extends: true, test: { name: 'unit', include: unit, isolate: false } },
     ],
   },
 })

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import bcrypt from 'bcryptjs'
 import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { buildUi } from '../../src/cli/build/ui.ts'
+import { buildUiIfStale } from '../support/build.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
-import { root, ServerHome, type Server } from '../support/server.ts'
+import { ServerHome, type Server } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
 
@@ -65,7 +65,7 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     })
 
   beforeAll(async () => {
-    await buildUi(join(root, 'src'), join(root, 'dist/ui'))
+    await buildUiIfStale()
     ports.alertmanager = await freePort()
     ports.pushgateway = await freePort()
     ports.site = await listen((_, response) => response.writeHead(200, { 'Content-Type': 'text/html' }).end('<title>Another site</title>'))

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page, type Request } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { buildUi } from '../../src/cli/build/ui.ts'
+import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
 import { hostileDashboard, sampleDashboard } from '../support/sample-dashboard.ts'
@@ -23,7 +23,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
   const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
   beforeAll(async () => {
-    await buildUi(join(root, 'src'), join(root, 'dist/ui'))
+    await buildUiIfStale()
     exporter = await Exporter.text(() => 'stock 5\n')
     const rule = { alert: 'LowStock', expr: 'stock < 9' }
     home = new ServerHome({

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { buildUi } from '../../src/cli/build/ui.ts'
+import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -126,7 +126,7 @@ describe.skipIf(!isWanted)('pictures', () => {
   let browser: Browser
   const ends: (() => unknown)[] = []
   beforeAll(async () => {
-    await buildUi(join(root, 'src'), join(root, 'dist/ui'))
+    await buildUiIfStale()
     browser = await chromium.launch({
       executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
       args: ['--no-sandbox'],

@@ -5,10 +5,10 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { buildUi } from '../../src/cli/build/ui.ts'
+import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
-import { root, ServerHome, type Server } from '../support/server.ts'
+import { ServerHome, type Server } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
 
@@ -28,7 +28,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
   const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
   beforeAll(async () => {
-    await buildUi(join(root, 'src'), join(root, 'dist/ui'))
+    await buildUiIfStale()
     exporter = await Exporter.start((_, response) => {
       response.setHeader('Content-Type', 'text/plain')
       response.end(`hostile{a=${JSON.stringify(markup)},b="${turned}"} 7\nhostile{a="${other}",b="other"} 8\n`)
