@@ -1,0 +1,96 @@
+// Runs the `sh` blocks of docs/getting-started.md in one Bash session, with a real node exporter. Only the ports are replaced.
+// A `text` block is the expected output of the block before it, in which … stands for any text. That block is repeated until its output
+// matches, as a reader would repeat it.
+import { execFileSync, spawn } from 'node:child_process'
+import { readFileSync, statfsSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { freePort, missingPrograms, temporaryDirectory, until } from '../support/processes.ts'
+import { node, root } from '../support/server.ts'
+
+const missing = process.platform === 'linux' ? missingPrograms('prometheus-node-exporter', 'curl', 'bash') : 'skipped: needs Linux'
+const waitMs = 30_000
+
+/** The tutorial with free ports in place of its own. */
+async function readTutorial() {
+  const ports = new Map()
+  for (const port of ['9090', '9093', '9100', '5001']) ports.set(port, await freePort())
+  return readFileSync(join(root, 'docs/getting-started.md'), 'utf8')
+    .replaceAll('localhost', '127.0.0.1')
+    .replace(/\b\d{4}\b/g, (number) => ports.get(number) ?? number)
+}
+
+/** Makes the exporter report the root file system and no other, also in a container, and keeps it away from the machine's services. */
+function wrapExporter(directory) {
+  const real = execFileSync('sh', ['-c', 'command -v prometheus-node-exporter'], { encoding: 'utf8' }).trim()
+  const collectors = ['disable-defaults', 'cpu', 'meminfo', 'uname', 'filesystem']
+  const flags = [...collectors, 'filesystem.fs-types-exclude=none', 'filesystem.mount-points-exclude=/.+'].map(
+    (flag) => `--collector.${flag}`,
+  )
+  writeFileSync(join(directory, 'prometheus-node-exporter'), `#!/bin/sh\nexec '${real}' ${flags.join(' ')} "$@"\n`, { mode: 0o755 })
+}
+
+/** Starts Bash in the checkout. @returns a function that runs commands in it and returns their output, or throws if one of them fails. */
+function startShell(home) {
+  const env = { ...process.env, HOME: home, PATH: `${home}:${dirname(node)}:${process.env['PATH']}`, no_proxy: '127.0.0.1' }
+  // In a process group of its own, so that its background jobs can be ended with it
+  const shell = spawn('bash', ['-O', 'expand_aliases'], { cwd: root, env, detached: true, stdio: ['pipe', 'pipe', 'ignore'] })
+  onTestFinished(() => void process.kill(-shell.pid, 'SIGKILL'))
+  let output = ''
+  shell.stdout.setEncoding('utf8').on('data', (text) => (output += text))
+  shell.stdin.write(`exec 2>&1; trap 'echo "[failed]"' ERR\n`)
+  return async (commands) => {
+    output = ''
+    shell.stdin.write(`${commands}\necho "[done]"\n`)
+    await until(commands, () => output.includes('[done]'), waitMs, 10)
+    if (output.includes('[failed]')) throw new Error(`${commands}failed:\n${output}`)
+    return output
+  }
+}
+
+/** Checks that the linked dashboard is listed, and that the queries of its gauges for CPU and memory have a result. */
+async function expectDashboard(link) {
+  const api = async (path) => (await fetch(new URL(path, link))).json()
+  const uid = link.searchParams.get('uid')
+  await until('the dashboard is listed', async () => JSON.stringify(await api('/api/promhive/dashboards')).includes(uid), waitMs)
+  const [instance] = (await api('/api/v1/label/instance/values')).data
+  const { panels } = await api(`/api/promhive/dashboard?uid=${uid}&file=1`)
+  const queries = panels
+    .filter(({ type }) => type === 'gauge')
+    .map(({ targets }) => targets[0].expr.replaceAll('$instance', instance).replaceAll('$__rate_interval', '1m'))
+    .filter((query) => /node_(cpu|memory)/.test(query))
+  expect(queries).toHaveLength(2)
+  for (const query of queries) expect((await api(`/api/v1/query?${new URLSearchParams({ query })}`)).data.result, query).toHaveLength(1)
+}
+
+it.skipIf(missing)(`the tutorial leads to a dashboard and a delivered alert ${missing}`, { timeout: 120_000 }, async () => {
+  const home = temporaryDirectory()
+  onTestFinished(home.remove)
+  wrapExporter(home.path)
+  const run = startShell(home.path)
+  const tutorial = await readTutorial()
+  const steps = Array.from(tutorial.matchAll(/^```sh\n([^]*?)^```\n(?:\n```text\n([^]*?)\n```)?/gm), ([, commands, expected]) => ({
+    commands,
+    expected,
+  }))
+  const stop = steps.pop()
+
+  for (const { commands, expected } of steps) {
+    if (expected === undefined) {
+      await run(commands)
+      continue
+    }
+    const pattern = new RegExp(`^${expected.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.*')}$`, 'm')
+    const check = async () => expect(await run(commands)).toMatch(pattern) ?? true
+    await until(commands, check, waitMs, 500)
+  }
+
+  const notifications = () => readFileSync(join(home.path, 'monitoring/notifications.log'), 'utf8')
+  expect(notifications()).toMatch(/^firing DiskAlmostFull \/ is [\d.]+% full$/m)
+  await expectDashboard(new URL(/http:\S+\/dashboard\?\S+/.exec(tutorial)[0]))
+  const { bavail, blocks } = statfsSync('/')
+  if (bavail / blocks > 0.15) await until('the alert is resolved', () => notifications().includes('resolved DiskAlmostFull /'), waitMs)
+
+  await run(stop.commands)
+  expect(await run('jobs -r')).toBe('[done]\n')
+})
