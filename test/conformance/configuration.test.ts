@@ -62,8 +62,11 @@ describe.skipIf(!present)('prometheus.yml', () => {
   })
 })
 
-describe.skipIf(!present)('alertmanager.yml', () => {
-  const verdicts = (present ? JSON.parse(readFileSync(`${folder}alertmanager-config/verdicts.json`, 'utf8')) : {}) as Record<string, string>
+// A checkout of upstream has no such file: its verdicts are in Go tests
+const verdictsFile = `${folder}alertmanager-config/verdicts.json`
+
+describe.skipIf(!existsSync(verdictsFile))('alertmanager.yml', () => {
+  const verdicts = (existsSync(verdictsFile) ? JSON.parse(readFileSync(verdictsFile, 'utf8')) : {}) as Record<string, string>
   it.each(Object.entries(verdicts))('%s: %s', (name, verdict) => {
     const path = `${folder}alertmanager-config/${name}`
     const { config, problems } = loadAlertmanagerConfig(path, { ...files, mode: 'fallback' })
