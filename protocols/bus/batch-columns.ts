@@ -1,4 +1,4 @@
-// The compact format of a write batch's columns: a scrape's sample takes some five bytes instead of twenty, which must be checked, written and stored.
+// The compact format of a write batch's columns: a scrape's sample takes three to nine bytes instead of twenty, which must be checked, written and stored.
 //
 //   runs     a column of integers as arithmetic sequences: uvarint count, varint (first − last of the previous run), and varint step if count > 1.
 //            The refs of a scrape are one run, because they were assigned in succession; so are its times, and those of a series in a backfill.
