@@ -33,16 +33,18 @@ const included = [
   'scrape_config_files_global.bad.yml',
   'scrape_config_files_global_duplicate.bad.yml',
 ]
+/** As in Prometheus, the printed form has variables expanded and omits false switches of `otlp`, so these files read back differently. */
+const printedWithLoss = /^(external_labels|otlp_label_underscore_sanitization_disabled|otlp_sanitize_default_resource_attributes)\./
 const includesPresent = present && existsSync(`${folder}prometheus-config/scrape_config_files.good.yml`)
 
 describe.skipIf(!present)('prometheus.yml', () => {
   it.each(inFolder('prometheus-config', /\.good\.yml$/).map((file) => [basename(file), file]))(
     '%s loads and reads what it prints',
-    (_, file) => {
+    (name, file) => {
       const { config, problems } = loadConfig(file, files)
       expect(problems).toEqual([])
       const again = loadConfig(file, { ...files, readFile: (path) => (path === file ? utf8Bytes(config!.yaml) : files.readFile(path)) })
-      if (!config!.yaml.includes('<secret>')) expect(again.config!.yaml).toBe(config!.yaml)
+      if (!config!.yaml.includes('<secret>') && !printedWithLoss.test(name)) expect(again.config!.yaml).toBe(config!.yaml)
     },
   )
   it.each(inFolder('prometheus-config', /\.bad\.yml$/).map((file) => [basename(file), file]))('%s is refused', (name, file) => {

@@ -34,8 +34,10 @@ it('links lead somewhere', () => {
   expect(broken).toEqual([])
 })
 
-it('paths of the code in ARCHITECTURE.md exist', () => {
-  const text = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8')
+it('paths of the code in the pages for contributors exist', () => {
+  const text = ['ARCHITECTURE.md', 'CONTRIBUTING.md', 'docs/formats.md', 'docs/reliability.md']
+    .map((page) => readFileSync(join(root, page), 'utf8'))
+    .join('\n')
   const named = Array.from(text.matchAll(/`((?:src|actors|cluster|protocols|test|docs|examples)\/[\w./-]*)`/g), ([, path]) => path!)
   expect(named.length).toBeGreaterThan(30)
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
