@@ -1,6 +1,6 @@
-// The first living node of a shard reports to the writer of each record that it was applied, and which samples were rejected. Only then is an append complete.
-// A node that returns and is the first again may have a large backlog, so the node that replaced it continues to report to writers for a while.
-// A new first node waits until the previous one has given up its place, or has been silent for seconds: if that one has just lost contact, it still answers
+// The leader of a shard reports to the writer of each record that it was applied, and which samples were rejected. Only then is an append complete.
+// A node that returns and is the leader again may have a large backlog, so the node that replaced it continues to report to writers for a while.
+// A new leader waits until the previous one has given up leadership, or has been silent for seconds: if that one has just lost contact, it still answers
 // queries, without the newest records and without a warning.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -15,12 +15,12 @@ type Applied = [shard: number, offset: number, refusals: Uint32Array | null, pub
 /** `offsets`: shard and offset of each record of one writer, in turn. `refusals` and `partial` name records by their index in `offsets`. */
 type News = { offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
-/** How long a former first node continues to report: less than the time after which readers trust the new one (hive-holders.ts). */
+/** How long a former leader continues to report: less than the time after which readers trust the new one (hive-holders.ts). */
 const tellOnMs = 8_000
 
 const unsureMs = 1_100
 const claimedLookMs = 20
-/** How long a record waits for the previous first node at most. A node that still claims the shard then has contact, and receives the records too. */
+/** How long a record waits for the previous leader at most. A node that still claims the shard then has contact, and receives the records too. */
 const claimedMsMax = silentMs + 1_000
 
 const subjectOf = (node: number): string => `hive.applied.${node}`
@@ -30,13 +30,13 @@ export class AppliedNews {
   readonly #membership: Membership
   readonly #clock: Clock
   readonly #log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>
-  /** By shard: when this node was last the first living one. */
-  readonly #firstMs: number[] = []
+  /** By shard: when this node was last the leader. */
+  readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
   readonly #waiting = new Map<number, News>()
   /** Records that were applied while this node was cut off. */
   readonly #unsure: Applied[] = []
-  /** By shard: records that wait for the previous first node, in order. A writer takes a report for one of all earlier records, and would miss their refusals. */
+  /** By shard: records that wait for the previous leader, in order. A writer takes a report for one of all earlier records, and would miss their refusals. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
   #onApplied: OnApplied = () => {}
 
@@ -60,7 +60,7 @@ export class AppliedNews {
 
   /** Whether this node reports to writers which records of a shard are applied. */
   tells(shard: number): boolean {
-    return tellerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#firstMs[shard]! < tellOnMs
+    return tellerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < tellOnMs
   }
 
   /** A replica on this node has applied a record. */
@@ -68,7 +68,7 @@ export class AppliedNews {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]
     if (!this.#membership.isCutOff && this.#unsure.length === 0) return this.#whenUnclaimed(record)
-    // While this node does not hear the others, it cannot know whether it is the first: after a reconnection, it hears them within a second
+    // While this node does not hear the others, it cannot know whether it is the leader: after a reconnection, it hears them within a second
     if (this.#unsure.push(record) === 1)
       this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
   }
@@ -98,7 +98,7 @@ export class AppliedNews {
     return tellerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
-  /** A node that was cut off together with its server has heard its own beats all the time. So another node may have seemed silent, and have been the first until just now. */
+  /** A node that was cut off together with its server has heard its own beats all the time. So another node may have seemed silent, and have been the leader until just now. */
   #mayBeClaimed(shard: number): boolean {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true
@@ -112,8 +112,8 @@ export class AppliedNews {
   #appliedNow(...[shard, offset, refusals, publisher, isPartial]: Applied): void {
     const { number } = this.#membership
     const nowMs = this.#clock.monotonicMs()
-    if (tellerOf(this.#membership, shard) === number) this.#firstMs[shard] = nowMs
-    else if (!(nowMs - this.#firstMs[shard]! < tellOnMs)) return
+    if (tellerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
+    else if (!(nowMs - this.#leaderMs[shard]! < tellOnMs)) return
     const writer = Math.floor(publisher / publisherEpochs)
     if (writer === number) return this.#onApplied(shard, offset, refusals, isPartial)
     if (writer === 0) return

@@ -1,4 +1,4 @@
-// Queries to the whole hive: each shard is read from the first living node with an in-sync replica. That node applies a record before the record's writer gets the
+// Queries to the whole hive: each shard is read from its leader, the first living node with an in-sync replica. That node applies a record before the record's writer gets the
 // acknowledgement, so its answer contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
 // are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their replicas have all known records.
 // Shards without an answer, and samples that this part of the hive may lack, are gaps in the answer (actors/storage-shard/shared/gaps.ts), which the caller receives.
@@ -11,7 +11,7 @@ import { decodeTable, type ClusterNode } from '../../protocols/bus/cluster-table
 import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/shared/operations.ts'
-import { firstOf, type Membership } from '../membership/membership.ts'
+import { leaderOf, type Membership } from '../membership/membership.ts'
 import { quietMsMax } from './hive-log.ts'
 import type { Peers } from './peers.ts'
 
@@ -41,7 +41,7 @@ export type Asked = Readonly<{
 /** Longer than any query may take. */
 const deadlineMs = 600_000
 const lookDeadlineMs = 3_000
-/** For how long a shard's new first node may lack records that the one before it has acknowledged to writers. */
+/** For how long a shard's new leader may lack records that the one before it has acknowledged to writers. */
 export const settledMs = 10_000
 /** The wait before all nodes are asked again for a shard without an answer: most broken connections are restored immediately. */
 const againMs = 250
@@ -82,9 +82,9 @@ export class HiveHolders implements SeriesHolders {
   readonly #own: OwnReplicas
   readonly #peers: Peers
   readonly #clock: Clock
-  /** By shard: its first living node, and since when that is so. */
-  readonly #firsts: { node: number; sinceMs: number }[] = []
-  /** By shard: the nodes with in-sync replicas, and the wall time at which one last lost its place. The others may have lacked records that it had. */
+  /** By shard: its leader, and since when that is so. */
+  readonly #leaders: { node: number; sinceMs: number }[] = []
+  /** By shard: the nodes with in-sync replicas, and the wall time at which one last lost leadership. The others may have lacked records that it had. */
   readonly #replicas: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
   readonly #silentUntilMs = new Map<number, number>()
   /** For each node, when it last failed to answer what it knows. */
@@ -101,13 +101,13 @@ export class HiveHolders implements SeriesHolders {
     this.#peers = deps.peers
     this.#clock = deps.clock
     this.#membership.table.rows.forEach(({ ready }, shard) => {
-      this.#firsts[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
+      this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
       this.#replicas[shard] = { ready, droppedMs: -Infinity }
     })
-    // a first node that was briefly away must settle again, even if there was no query in the meantime
+    // a leader that was briefly away must settle again, even if there was no query in the meantime
     this.#membership.onChange(() => {
-      for (const shard of this.#firsts.keys()) {
-        this.#firstOf(shard)
+      for (const shard of this.#leaders.keys()) {
+        this.#leaderOf(shard)
         this.#replicasOf(shard)
         if (!this.#isLost(shard)) this.#lost.delete(shard)
       }
@@ -381,7 +381,7 @@ export class HiveHolders implements SeriesHolders {
       const share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
       share.shards.push(shard)
-      if (!this.#isFirst(shard, node)) share.isLookedUp = true
+      if (!this.#isLeader(shard, node)) share.isLookedUp = true
     }
     return { shares: [...shares.values()], without }
   }
@@ -412,23 +412,23 @@ export class HiveHolders implements SeriesHolders {
     return (this.#replicas[shard] = { ready, droppedMs })
   }
 
-  #firstOf(shard: number): Readonly<{ node: number; sinceMs: number }> {
-    const known = this.#firsts[shard]!
-    const node = firstOf(this.#membership, shard)
-    return known.node === node ? known : (this.#firsts[shard] = { node, sinceMs: this.#clock.monotonicMs() })
+  #leaderOf(shard: number): Readonly<{ node: number; sinceMs: number }> {
+    const known = this.#leaders[shard]!
+    const node = leaderOf(this.#membership, shard)
+    return known.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
   }
 
-  /** Whether the node may have lost its place in the meantime: if it has just lost contact, it does not know this yet, and others write without it. */
+  /** Whether the node may have lost leadership in the meantime: if it has just lost contact, it does not know this yet, and others write without it. */
   #mayMove(shard: number, node: number): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!
     return learning.length > 0 || ready.length > replicas || nodes.find(({ number }) => number === node)?.state === 'draining'
   }
 
-  #isFirst(shard: number, node: number): boolean {
-    const first = this.#firstOf(shard)
+  #isLeader(shard: number, node: number): boolean {
+    const leader = this.#leaderOf(shard)
     if (this.#own.quietMs > quietMsMax || this.#mayMove(shard, node)) return false
     // a node that recently had no contact does not know whether another one was the first in the meantime
-    return node === first.node && Math.min(this.#clock.monotonicMs() - first.sinceMs, this.#membership.hearingMs) > settledMs
+    return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.hearingMs) > settledMs
   }
 }

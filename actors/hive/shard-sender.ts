@@ -1,7 +1,7 @@
-// Remote write of one shard, on a node with a replica of it. The first living node with a replica sends the shard's samples; the others store everything that they need to
+// Remote write of one shard, on a node with a replica of it. The shard leader sends the shard's samples; the others store everything that they need to
 // continue at any point where the sender stops. A base contains the series that the refs stand for at an offset.
 //
-//   standing by ──first of the shard, and no other sender──▶ sending ──no longer the first, or no contact──▶ hands over ──▶ standing by
+//   standing by ──first of the shard, and no other sender──▶ sending ──no longer the leader, or no contact──▶ hands over ──▶ standing by
 //      └ bases, the log from the first one on
 import { Serial } from '../../src/base/serial.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -10,7 +10,7 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { SharedLog, VersionedValue } from '../../cluster/ports.ts'
 import { logOf } from '../../protocols/bus/cluster-table.ts'
 import type { PeerRequest } from '../../protocols/bus/peer-message.ts'
-import { firstOf, type Membership } from '../membership/membership.ts'
+import { leaderOf, type Membership } from '../membership/membership.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../remote-write/manager.ts'
 import type { PlacesFile } from '../remote-write/places-file.ts'
@@ -53,7 +53,7 @@ const handOverMsMax = 30_000
 type State =
   /** Stores what it needs to take over. `keptMs`: when it last did this. */
   | Readonly<{ kind: 'standingBy'; keptMs: number }>
-  /** This node is the first one of the shard, but another node may still be sending. */
+  /** This node is the leader of the shard, but another node may still be sending. */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; places: SentPlaces; log: SentLog }>
   /** This node has no replica of the shard. */
@@ -65,8 +65,8 @@ export type SenderView = Readonly<{
   isLost: boolean
   /** This node has an open replica of the shard. */
   isHeld: boolean
-  /** This node is the first living one with a replica. */
-  isFirst: boolean
+  /** This node is the shard leader. */
+  isLeader: boolean
   /** Whether this node has no contact to the servers. */
   isCutOff: boolean
 }>
@@ -76,13 +76,13 @@ export function nextStep({
   isSending,
   isLost,
   isHeld,
-  isFirst,
+  isLeader,
   isCutOff,
 }: SenderView): 'stay' | 'takeOver' | 'handOver' | 'standBy' | 'forget' {
-  if (isSending) return isLost || (!isCutOff && !(isHeld && isFirst)) ? 'handOver' : 'stay'
+  if (isSending) return isLost || (!isCutOff && !(isHeld && isLeader)) ? 'handOver' : 'stay'
   if (!isHeld) return 'forget'
   if (isCutOff) return 'stay'
-  return isFirst ? 'takeOver' : 'standBy'
+  return isLeader ? 'takeOver' : 'standBy'
 }
 
 export class ShardSender {
@@ -156,9 +156,9 @@ export class ShardSender {
     const isHeld = workers.holds(shard) && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
     const state = this.#state
     const isSending = state.kind === 'sending'
-    const isFirst = firstOf(membership, shard) === membership.number
+    const isLeader = leaderOf(membership, shard) === membership.number
     const nowMs = remoteWrite.clock.monotonicMs()
-    switch (nextStep({ isSending, isLost: isSending && state.places.isLost, isHeld, isFirst, isCutOff: membership.isCutOff })) {
+    switch (nextStep({ isSending, isLost: isSending && state.places.isLost, isHeld, isLeader, isCutOff: membership.isCutOff })) {
       case 'stay':
         // another node may continue while this one has no contact
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }

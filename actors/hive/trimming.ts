@@ -1,5 +1,5 @@
 // Trims the logs of the hive up to the first record that a node with a complete or incomplete replica still needs. Every node reports to the others which records it
-// needs; the first node of a shard trims when it has the reports of all of them.
+// needs; the leader of a shard trims when it has the reports of all of them.
 import { smallest } from '../../src/base/extremes.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'

@@ -20,7 +20,7 @@ export type Beat = Readonly<{
   configuration: string
   /** Scrape jobs whose targets this node does not know, or not all of them, because service discovery does not answer it. */
   unseen?: readonly string[]
-  /** Shards of which this node takes itself for the first one. Older versions do not say. */
+  /** Shards of which this node takes itself for the leader. Older versions do not say. */
   firsts?: readonly number[]
   /** Revision of this node's table. Older versions do not say. */
   revision?: number
@@ -36,7 +36,7 @@ export class Liveness {
   readonly #own: number
   readonly #startMs: number
   readonly #heard = new Map<number, Heard>()
-  /** By shard: when another node last took itself for the first one. */
+  /** By shard: when another node last took itself for the leader. */
   readonly #claimedMs: number[] = []
   /** Since when this node has been cut off; null: it is not. */
   #cutOffMs: number | null = null
@@ -89,7 +89,7 @@ export class Liveness {
     return heard === undefined || nowMs - heard.atMs > cutOffMs ? 0 : nowMs - heard.sinceMs
   }
 
-  /** The time since this node last heard another one take itself for the first one of a shard. */
+  /** The time since this node last heard another one take itself for the leader of a shard. */
   unclaimedMs(shard: number): number {
     return this.#clock.monotonicMs() - (this.#claimedMs[shard] ?? -Infinity)
   }
@@ -102,8 +102,8 @@ export class Liveness {
     return this.#heard.get(node)?.beat.unseen ?? []
   }
 
-  /** The shards of which a node last took itself for the first one; undefined if it has not been heard since this node listens. */
-  firstsOf(node: number): readonly number[] | undefined {
+  /** The shards of which a node last took itself for the leader; undefined if it has not been heard since this node listens. */
+  ledShardsOf(node: number): readonly number[] | undefined {
     const heard = this.#heard.get(node)
     return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.beat.firsts ?? [])
   }

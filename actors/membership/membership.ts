@@ -16,8 +16,8 @@ export interface WorkShare {
   onChange(handler: () => void): () => void
 }
 
-/** The first living node with an in-sync replica, which acknowledges records to their writers, and answers queries. 0 if no node has an in-sync replica. */
-export function firstOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
+/** The shard leader: the first living node with an in-sync replica, which acknowledges records to their writers, and answers queries. 0 if no node has an in-sync replica. */
+export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const ready = membership.table.rows[shard]?.ready ?? []
   return ready.find((node) => node === membership.number || membership.isAlive(node)) ?? ready[0] ?? 0
 }
@@ -25,8 +25,8 @@ export function firstOf(membership: Pick<Membership, 'number' | 'table' | 'isAli
 /** The node that acknowledges records to their writers: the first living one with an in-sync replica, or else with a partial one. */
 export function tellerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const isThere = (node: number): boolean => node === membership.number || membership.isAlive(node)
-  const first = firstOf(membership, shard)
-  return isThere(first) ? first : (membership.table.rows[shard]?.partial?.find(isThere) ?? first)
+  const leader = leaderOf(membership, shard)
+  return isThere(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isThere) ?? leader)
 }
 
 export interface Membership {
@@ -56,7 +56,7 @@ export interface Membership {
   isAlive(node: number): boolean
   /** For how many ms a node has been silent. */
   silenceMs(node: number): number
-  /** Whether another living node may still take itself for the first one of a shard, and answer queries without a look at the end of the log. */
+  /** Whether another living node may still take itself for the leader of a shard, and answer queries without a look at the end of the log. */
   isClaimed(shard: number): boolean
   /** The time since this node last heard such a claim. */
   unclaimedMs(shard: number): number

@@ -11,7 +11,7 @@ import { Admission } from './admission.ts'
 import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
-import { firstOf, type Membership } from './membership.ts'
+import { leaderOf, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
@@ -46,8 +46,8 @@ export class NodeMembership implements Membership {
   #unseen: () => readonly string[] = () => []
   /** The result of `#there` when the work was last shared out. */
   #alive = ''
-  /** The shards of which this node is the first one. */
-  #firsts: readonly number[] = []
+  /** The shards of which this node is the leader. */
+  #ledShards: readonly number[] = []
   #configuration = ''
   /** When this node ended its work, by the monotonic clock; null while it works. */
   #endedMs: number | null = null
@@ -147,7 +147,7 @@ export class NodeMembership implements Membership {
   isClaimed(shard: number): boolean {
     if (this.isCutOff) return false
     const { nodes, rows } = this.table
-    const claims = (node: number): boolean => this.#liveness.firstsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
+    const claims = (node: number): boolean => this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
   }
 
@@ -289,7 +289,7 @@ export class NodeMembership implements Membership {
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
-      firsts: this.#firsts,
+      firsts: this.#ledShards,
       revision: this.table.revision,
       wallMs: this.#deps.clock.nowMs(),
     }
@@ -343,7 +343,7 @@ export class NodeMembership implements Membership {
     this.#alive = this.#there()
     this.#admission.look(table, (node) => this.silenceMs(node))
     this.#tellSilent()
-    this.#tellFirsts()
+    this.#announceLeadership()
     const shared = this.#shared
     const isOff = shared !== this.#configuration
     const sharing = table.nodes.filter(
@@ -368,11 +368,11 @@ export class NodeMembership implements Membership {
     for (const handler of this.#handlers) handler()
   }
 
-  /** A shard's new first node acknowledges nothing until this one has given up the place, so it is told before the next beat is due. */
-  #tellFirsts(): void {
-    const before = this.#firsts
-    this.#firsts = [...this.table.rows.keys()].filter((shard) => firstOf(this, shard) === this.number)
-    if (!this.#stopped && before.some((shard) => !this.#firsts.includes(shard))) this.#tell()
+  /** A shard's new leader acknowledges nothing until this one has given up leadership, so it is told before the next beat is due. */
+  #announceLeadership(): void {
+    const before = this.#ledShards
+    this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
+    if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#tell()
   }
 
   #unseenOf(node: number): readonly string[] {
@@ -430,8 +430,8 @@ export class NodeMembership implements Membership {
 
   async #plan(): Promise<void> {
     const { table } = this
-    const first = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
-    if (this.#planning || !this.#mayPlan || first?.number !== this.number) return
+    const planner = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
+    if (this.#planning || !this.#mayPlan || planner?.number !== this.number) return
     const nowMs = this.#deps.clock.monotonicMs()
     const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.silenceMs(number) <= lostMs ? 1 : 0)).join('')
     if (this.#settled?.table === table && this.#settled.there === there && nowMs < this.#settled.untilMs) return

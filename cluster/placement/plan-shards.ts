@@ -64,7 +64,7 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
   const parted = partZones(table.rows, hosts, zones, learn, placeFor)
   if (parted !== table.rows) return parted
   const moved = levelOut(table.rows, hosts, zones, shards, learn, placeFor)
-  return moved === table.rows ? shareFirsts(table.rows, hosts) : moved
+  return moved === table.rows ? balanceLeaders(table.rows, hosts) : moved
 }
 
 /** If two replicas are in the same zone, because there was no other one when they were created, adds a replica in another zone. A later step removes one of the two. */
@@ -87,23 +87,23 @@ function partZones(
   return parted.some((row, shard) => row !== rows[shard]) ? parted : rows
 }
 
-/** Makes each node the first one of about equally many shards, because the first node of a shard answers its queries. */
-function shareFirsts(rows: readonly TableRow[], hosts: readonly number[]): readonly TableRow[] {
-  const firsts = new Map(hosts.map((node) => [node, 0]))
-  const count = (node: number): number => firsts.get(node) ?? 0
-  for (const { ready } of rows) firsts.set(ready[0]!, count(ready[0]!) + 1)
+/** Makes each node the leader of about equally many shards, because the leader of a shard answers its queries. */
+function balanceLeaders(rows: readonly TableRow[], hosts: readonly number[]): readonly TableRow[] {
+  const ledShards = new Map(hosts.map((node) => [node, 0]))
+  const count = (node: number): number => ledShards.get(node) ?? 0
+  for (const { ready } of rows) ledShards.set(ready[0]!, count(ready[0]!) + 1)
   const shared = rows.slice()
   // each turn makes the shares more even, so this ends
   for (let turned = true; turned;) {
     turned = false
     for (const [shard, row] of shared.entries()) {
       const { ready } = row
-      const first = ready[0]!
+      const leader = ready[0]!
       const next = ready.reduce((least, node) => (count(node) < count(least) ? node : least))
-      if (count(first) - count(next) < 2) continue
+      if (count(leader) - count(next) < 2) continue
       shared[shard] = { ...row, ready: [next, ...ready.filter((node) => node !== next)] }
-      firsts.set(first, count(first) - 1)
-      firsts.set(next, count(next) + 1)
+      ledShards.set(leader, count(leader) - 1)
+      ledShards.set(next, count(next) + 1)
       turned = true
     }
   }

@@ -215,7 +215,7 @@ export class MemberStorage implements HivePart {
     return (isOwn || ready.length > 1) && !ready.some(hasIt)
   }
 
-  isFirst(shard: number): boolean {
+  isLeader(shard: number): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]!.ready[0] === membership.number
   }
@@ -301,7 +301,7 @@ export class MemberStorage implements HivePart {
     membership.onChange(() => this.#useLogs())
     this.#gone = new GoneNews({ membership, clock, logger })
     membership.findOthersBy?.(() => this.#findOthers())
-    // a node that becomes the first one of a shard acknowledges records for which writers are still waiting
+    // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
     this.#early = new EarlySender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) replicas.renew(shard)
@@ -423,7 +423,7 @@ export class MemberStorage implements HivePart {
   unsettled(): string[] {
     const { table } = this.#deps.membership
     const { rows } = table
-    const owed = rows.filter((_, shard) => this.isFirst(shard) && owedUntilMs(this.#deps.membership, shard) > -Infinity).length
+    const owed = rows.filter((_, shard) => this.isLeader(shard) && owedUntilMs(this.#deps.membership, shard) > -Infinity).length
     const lost = rows.filter((_, shard) => this.#workers?.holds(shard) === true && !this.#workers.isFollowing(shard)).length
     const outdated = this.#replicas?.outdated ?? 0
     return [

@@ -25,8 +25,8 @@ export interface HivePart extends OtherReplicas {
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void
-  /** Whether this node is the first one with a replica of a shard, which triggers work that must be done once. */
-  isFirst(shard: number): boolean
+  /** Whether this node is the leader of a shard, which triggers work that must be done once. */
+  isLeader(shard: number): boolean
   /** The time from which all nodes have enough disk space for blocks. */
   readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'tell'>
   /** Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series. @param hasEnded whether the last run ended cleanly. */

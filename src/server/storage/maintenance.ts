@@ -149,6 +149,6 @@ export class Maintenance {
     // if a window is about to be written to blocks, its stale series are included
     if (threshold === 0 || stale === 0 || stale < threshold * series || answers.some(({ cutIsNear }) => cutIsNear)) return
     this.staleSeriesCompactions++
-    await appender.cutStaleSeries((shard) => hive?.isFirst(shard) ?? true)
+    await appender.cutStaleSeries((shard) => hive?.isLeader(shard) ?? true)
   }
 }

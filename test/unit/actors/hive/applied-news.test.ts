@@ -6,7 +6,7 @@ import { publisherEpochs } from '../../../../actors/storage-shard/shared/publish
 
 const answering = { sinceFailureMs: Infinity }
 
-it('the first living node of a shard tells its writers', async () => {
+it('the leader of a shard tells its writers', async () => {
   const clock = simulatedClock(1.7e12)
   const dead = new Set()
   const told = []
@@ -52,7 +52,7 @@ it('a writer learns that a report is that of a partial replica', async () => {
 it.each([
   ['until the previous one has given up its place', 1_000, 1_000],
   ['for some seconds at most', Infinity, 6_000],
-])('a new first node waits %s', async (_, claimedMs, waitMs) => {
+])('a new leader waits %s', async (_, claimedMs, waitMs) => {
   const clock = simulatedClock(1.7e12)
   const told = []
   const bus = { publish: (subject) => told.push(subject), subscribe: () => () => {} }

@@ -6,22 +6,22 @@ import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { decodeSent, encodeSent } from '../../../../actors/hive/sent-places.ts'
 import { nextStep, ShardSender } from '../../../../actors/hive/shard-sender.ts'
 
-const view = { isSending: false, isLost: false, isHeld: true, isFirst: true, isCutOff: false }
+const view = { isSending: false, isLost: false, isHeld: true, isLeader: true, isCutOff: false }
 
 it.each([
-  // what differs from a node that is the first one of the shard, hears the servers and does not send
+  // what differs from a node that is the leader of the shard, hears the servers and does not send
   ['takeOver', {}],
-  ['standBy', { isFirst: false }],
+  ['standBy', { isLeader: false }],
   ['forget', { isHeld: false }],
   ['forget', { isHeld: false, isCutOff: true }],
   ['stay', { isCutOff: true }],
-  ['stay', { isCutOff: true, isFirst: false }],
+  ['stay', { isCutOff: true, isLeader: false }],
   ['stay', { isSending: true }],
   ['handOver', { isSending: true, isLost: true }],
-  ['handOver', { isSending: true, isFirst: false }],
+  ['handOver', { isSending: true, isLeader: false }],
   ['handOver', { isSending: true, isHeld: false }],
   ['stay', { isSending: true, isCutOff: true }],
-  ['stay', { isSending: true, isCutOff: true, isFirst: false }],
+  ['stay', { isSending: true, isCutOff: true, isLeader: false }],
   ['handOver', { isSending: true, isCutOff: true, isLost: true }],
 ])('%s: %j', (expected, differences) => expect(nextStep({ ...view, ...differences })).toBe(expected))
 
