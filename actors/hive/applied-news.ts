@@ -98,7 +98,7 @@ export class AppliedNews {
     return tellerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
-  /** A node that was cut off together with its server has heard its own beats all the time. So another node may have seemed silent, and have been the leader until just now. */
+  /** A node that was cut off together with its server has heard its own heartbeats all the time. So another node may have seemed silent, and have been the leader until just now. */
   #mayBeClaimed(shard: number): boolean {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true

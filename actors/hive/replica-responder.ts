@@ -132,11 +132,11 @@ export class ReplicaResponder implements OwnReplicas {
 
   /**
    * Whether a replica may lack records that another node acknowledged while it stood in for this one. That is so until the servers confirm the end of this
-   * shard's log: after a split, they answer for some logs long before others. A node that is cut off together with its server still hears its own beats.
+   * shard's log: after a split, they answer for some logs long before others. A node that is cut off together with its server still hears its own heartbeats.
    */
   #mayLack(shard: number): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // a pause of the logs alone is normal where little is written, and a pause of beats alone means that another node was away
+    // a pause of the logs alone is normal where little is written, and a pause of heartbeats alone means that another node was away
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }

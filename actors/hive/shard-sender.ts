@@ -312,7 +312,7 @@ export class ShardSender {
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
     for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
-      // nodes with a replica are asked even if they seem dead, because this node may not have received their beats yet
+      // nodes with a replica are asked even if they seem dead, because this node may not have received their heartbeats yet
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
       try {
         const base = (await ask(node, { kind: 'base', shard, before: needed }, baseDeadlineMs)) as Base | null

@@ -1,7 +1,7 @@
 // Whether the hive knows of this node. Nodes without NATS answer without a warning if they reach all members in their tables. So a node that has joined takes
 // no writes and plans nothing until one of the earlier members has a table that names it: they may all be alive behind a split.
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import { lostMs, type Beat } from './liveness.ts'
+import { lostMs, type Heartbeat } from './liveness.ts'
 
 export class Admission {
   readonly #own: number
@@ -33,7 +33,7 @@ export class Admission {
       table.nodes.every(({ number, state }) => !isPlaced(table, number) || (state !== 'member' && silenceMs(number) > lostMs))
   }
 
-  hear({ number, revision = Infinity }: Beat, table: ClusterTable): void {
+  hear({ number, revision = Infinity }: Heartbeat, table: ClusterTable): void {
     this.#isAdmitted ||= revision >= this.#joinedRevision && isPlaced(table, number)
   }
 }

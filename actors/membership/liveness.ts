@@ -1,4 +1,4 @@
-// Determines which nodes are alive by their beats. A node that does not even receive its own beats has no contact: it can't know which others are away, so their states do not change.
+// Determines which nodes are alive by their heartbeats. A node that does not even receive its own heartbeats has no contact: it can't know which others are away, so their states do not change.
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
@@ -7,14 +7,14 @@ export const silentMs = 5_000
 /** The silence after which a node's replicas of shards are replaced by new ones on other nodes. */
 export const lostMs = 60_000
 const cutOffMs = 3_000
-/** The number of a node's latest beats by which its clock is judged: servers that hang may delay some for a long time, and then deliver all together. */
-const skewBeats = 30
-const skewBeatsMin = 5
+/** The number of a node's latest heartbeats by which its clock is judged: servers that hang may delay some for a long time, and then deliver all together. */
+const skewHeartbeats = 30
+const skewHeartbeatsMin = 5
 /** A clock that is this far from all others is the wrong one. */
 const clockOffMs = 10_000
 
 /** The message that a node sends to the others once per second. */
-export type Beat = Readonly<{
+export type Heartbeat = Readonly<{
   number: number
   /** Hash of the configuration in use: only nodes with the same one share work. */
   configuration: string
@@ -28,8 +28,8 @@ export type Beat = Readonly<{
   idleMs?: number
   wallMs: number
 }>
-/** `sinceMs`: the first of the beats that have come without a gap. */
-type Heard = { readonly beat: Beat; readonly atMs: number; readonly sinceMs: number; skewsMs: readonly number[] }
+/** `sinceMs`: the first of the heartbeats that have come without a gap. */
+type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number; skewsMs: readonly number[] }
 
 export class Liveness {
   readonly #clock: Clock
@@ -52,21 +52,21 @@ export class Liveness {
     this.#leadMs = clock.nowMs() - this.#startMs
   }
 
-  hear(beat: Beat): void {
+  hear(heartbeat: Heartbeat): void {
     const nowMs = this.#clock.monotonicMs()
     const leadMs = this.#clock.nowMs() - nowMs
     // this node's clock was set, so the differences to other clocks are no longer right
     if (Math.abs(leadMs - this.#leadMs) > clockOffMs) for (const heard of this.#heard.values()) heard.skewsMs = []
     this.#leadMs = leadMs
-    if (beat.number === this.#own && this.isCutOff) {
+    if (heartbeat.number === this.#own && this.isCutOff) {
       this.#listeningMs = nowMs
       this.#cutOffMs = null
     }
-    const before = this.#heard.get(beat.number)
-    const skewsMs = [...(before?.skewsMs ?? []), beat.wallMs - this.#clock.nowMs()].slice(-skewBeats)
+    const before = this.#heard.get(heartbeat.number)
+    const skewsMs = [...(before?.skewsMs ?? []), heartbeat.wallMs - this.#clock.nowMs()].slice(-skewHeartbeats)
     const sinceMs = before !== undefined && nowMs - before.atMs <= cutOffMs ? before.sinceMs : nowMs
-    this.#heard.set(beat.number, { beat, atMs: nowMs, sinceMs, skewsMs })
-    if (beat.number !== this.#own) for (const shard of beat.firsts ?? []) this.#claimedMs[shard] = nowMs
+    this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs, skewsMs })
+    if (heartbeat.number !== this.#own) for (const shard of heartbeat.firsts ?? []) this.#claimedMs[shard] = nowMs
   }
 
   get isCutOff(): boolean {
@@ -82,7 +82,7 @@ export class Liveness {
     return this.isCutOff ? 0 : this.#clock.monotonicMs() - this.#listeningMs
   }
 
-  /** For how long a node's beats have come without a gap of some seconds; 0 during a gap. */
+  /** For how long a node's heartbeats have come without a gap of some seconds; 0 during a gap. */
   steadyMs(node: number): number {
     const heard = this.#heard.get(node)
     const nowMs = this.#clock.monotonicMs()
@@ -95,23 +95,23 @@ export class Liveness {
   }
 
   configurationOf(node: number): string | undefined {
-    return this.#heard.get(node)?.beat.configuration
+    return this.#heard.get(node)?.heartbeat.configuration
   }
 
   unseenBy(node: number): readonly string[] {
-    return this.#heard.get(node)?.beat.unseen ?? []
+    return this.#heard.get(node)?.heartbeat.unseen ?? []
   }
 
   /** The shards of which a node last took itself for the leader; undefined if it has not been heard since this node listens. */
   ledShardsOf(node: number): readonly number[] | undefined {
     const heard = this.#heard.get(node)
-    return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.beat.firsts ?? [])
+    return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.heartbeat.firsts ?? [])
   }
 
-  /** How far a node's wall clock is from this one's, by the quickest of its latest beats; 0 while there are few. */
+  /** How far a node's wall clock is from this one's, by the quickest of its latest heartbeats; 0 while there are few. */
   skewMs(node: number): number {
     const skewsMs = this.#heard.get(node)?.skewsMs ?? []
-    return skewsMs.length < skewBeatsMin ? 0 : largest(skewsMs)
+    return skewsMs.length < skewHeartbeatsMin ? 0 : largest(skewsMs)
   }
 
   /** Whether this node's wall clock is wrong: at least two other nodes have contact, and agree on another time. */
@@ -122,15 +122,15 @@ export class Liveness {
     return skewsMs.length > 1 && (leastMs > clockOffMs || mostMs < -clockOffMs) && mostMs - leastMs < clockOffMs
   }
 
-  /** Wall time, by this node's clock, at which a node was last known to work; its beat may have arrived much later. */
+  /** Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later. */
   lastSignMs(node: number): number {
-    const beat = this.#heard.get(node)?.beat
-    return beat === undefined ? -Infinity : beat.wallMs - (beat.idleMs ?? 0) - this.skewMs(node)
+    const heartbeat = this.#heard.get(node)?.heartbeat
+    return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.skewMs(node)
   }
 
   /** For how long a node has shown no sign of work: it is silent, or shuts down. */
   idleMs(node: number): number {
-    return node === this.#own ? 0 : this.silenceMs(node) + (this.#heard.get(node)?.beat.idleMs ?? 0)
+    return node === this.#own ? 0 : this.silenceMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
   }
 
   /** Milliseconds a node has been silent while this one listened. */

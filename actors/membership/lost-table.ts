@@ -12,7 +12,7 @@ import { revisionsAhead, type LocalTable } from './local-table.ts'
  */
 export type FindOthers = () => Promise<Readonly<{ hearing: number; silent: readonly number[]; groups: readonly (readonly number[])[] }>>
 
-/** How often, in beats, the table is requested from the servers while there is no problem. */
+/** How often, in heartbeats, the table is requested from the servers while there is no problem. */
 const lookEvery = 3
 /** How long to wait for members that do not answer. */
 const silentMsMax = 15_000
@@ -22,12 +22,12 @@ export class LostTable {
   /** Null until this node can ask. */
   others: FindOthers | null = null
   readonly #own: number
-  /** The members that sent beats over these servers, with the time of the last one. */
+  /** The members that sent heartbeats over these servers, with the time of the last one. */
   readonly #heard = new Map<number, number>()
   readonly #localTable: LocalTable
   readonly #clock: Clock
   readonly #logger: Logger
-  #beats = 0
+  #heartbeats = 0
   #isLooking = false
   #isTold = false
   /** When the hive was last known to be on other servers, or may have been. */
@@ -50,14 +50,14 @@ export class LostTable {
     return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
   }
 
-  /** To be called with every beat. Never rejects. */
+  /** To be called with every heartbeat. Never rejects. */
   async look(): Promise<void> {
-    if (this.#isLooking || (!this.#localTable.isMissing && ++this.#beats % lookEvery !== 0)) return
+    if (this.#isLooking || (!this.#localTable.isMissing && ++this.#heartbeats % lookEvery !== 0)) return
     this.#isLooking = true
     try {
       await this.#look()
     } catch (thrown) {
-      // servers that do not answer are asked again with the next beat
+      // servers that do not answer are asked again with the next heartbeat
       if (!(thrown instanceof PromhiveError)) throw thrown
     } finally {
       this.#isLooking = false

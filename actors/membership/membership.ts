@@ -36,13 +36,13 @@ export interface Membership {
   /** Grows with each new table. */
   readonly version: number
   readonly work: WorkShare
-  /** Whether this node receives no beats over the servers, not even its own. */
+  /** Whether this node receives no heartbeats over the servers, not even its own. */
   readonly isCutOff: boolean
   /** Whether an earlier member knows that this node has joined (admission.ts). */
   readonly isAdmitted: boolean
   /** For how long this node has had contact to the hive without interruption. */
   readonly hearingMs: number
-  /** For how long this node has heard all nodes without a gap. Where it has missed beats, others have probably missed its own. */
+  /** For how long this node has heard all nodes without a gap. Where it has missed heartbeats, others have probably missed its own. */
   readonly steadyMs: number
   /** Another node has given this one its table. */
   learn(table: ClusterTable): void
@@ -60,7 +60,7 @@ export interface Membership {
   isClaimed(shard: number): boolean
   /** The time since this node last heard such a claim. */
   unclaimedMs(shard: number): number
-  /** Calls the handler after the table has changed, or a node has stopped or resumed sending beats. Returns a function that unsubscribes. */
+  /** Calls the handler after the table has changed, or a node has stopped or resumed sending heartbeats. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
   /** Called when this node's replica of a shard has caught up with the log, and can answer queries. Resolves when the table contains this, or no longer contains this node. */
   promote(shard: number): Promise<void>

@@ -1,4 +1,4 @@
-// A node's membership in the hive: it sends a beat every second, and receives those of the others. The living node with the lowest number
+// A node's membership in the hive: it sends a heartbeat every second, and receives those of the others. The living node with the lowest number
 // also plans: it assigns shards and work when nodes join, leave or fail. Two planners are harmless, because only one of them can replace a version of the table.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -10,22 +10,22 @@ import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../.
 import { Admission } from './admission.ts'
 import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
-import { Liveness, lostMs, silentMs, type Beat } from './liveness.ts'
+import { Liveness, lostMs, silentMs, type Heartbeat } from './liveness.ts'
 import { leaderOf, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
 
-const beatSubject = 'hive.beat'
-const beatEveryMs = 1_000
+const heartbeatSubject = 'hive.beat'
+const heartbeatEveryMs = 1_000
 /** How often the planner calculates the distribution of work while the nodes do not change. */
 const levelEveryMs = 30_000
 /** A node that fails may lose its samples of this time, because they wait to be written together. */
 const unwrittenMs = 3_000
 const changeDeadlineMs = 30_000
-/** How long the planner listens for beats after an outage of the servers. */
-const listenMs = 2 * beatEveryMs
-/** How long the start of a new node waits for a beat that admits it, so that its first writes are not refused. */
+/** How long the planner listens for heartbeats after an outage of the servers. */
+const listenMs = 2 * heartbeatEveryMs
+/** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
 const admissionLookMs = 20
 /** Clocks that are further apart are reported: samples of different nodes would not fit together. */
@@ -72,13 +72,13 @@ export class NodeMembership implements Membership {
     this.#lost = new LostTable(number, localTable, deps)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#endings = [
-      deps.bus.subscribe(beatSubject, ({ body }) => this.#hear(body as Beat)),
+      deps.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
       localTable.onChange(() => this.#changed()),
     ]
     localTable.watch()
     this.#changed()
-    this.#beat()
+    this.#heartbeat()
   }
 
   /** Throws as `join` does. */
@@ -181,7 +181,7 @@ export class NodeMembership implements Membership {
     this.#endedMs ??= this.#deps.clock.monotonicMs()
   }
 
-  /** Hash of the configuration under which a node shares work; '' if it does not, undefined if no beat has arrived yet. */
+  /** Hash of the configuration under which a node shares work; '' if it does not, undefined if no heartbeat has arrived yet. */
   configurationOf(node: number): string | undefined {
     return node === this.number ? this.#shared : this.#liveness.configurationOf(node)
   }
@@ -228,7 +228,7 @@ export class NodeMembership implements Membership {
     while (nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
       // servers that are away are asked again
       await this.drain(this.number).catch(() => {})
-      await clock.sleep(beatEveryMs)
+      await clock.sleep(heartbeatEveryMs)
     }
   }
 
@@ -270,7 +270,7 @@ export class NodeMembership implements Membership {
     }, changeDeadlineMs)
   }
 
-  #beat(): void {
+  #heartbeat(): void {
     if (this.#stopped) return
     this.#tell()
     this.#lookAround()
@@ -279,12 +279,12 @@ export class NodeMembership implements Membership {
     void this.#unreached.look(this)
     void this.#tellAddress()
     void this.#plan()
-    this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, beatEveryMs), () => this.#beat())
+    this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
   }
 
   #tell(): void {
     const unseen = this.#unseen()
-    const beat: Beat = {
+    const heartbeat: Heartbeat = {
       number: this.number,
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
@@ -293,7 +293,7 @@ export class NodeMembership implements Membership {
       revision: this.table.revision,
       wallMs: this.#deps.clock.nowMs(),
     }
-    this.#deps.bus.publish(beatSubject, { body: beat })
+    this.#deps.bus.publish(heartbeatSubject, { body: heartbeat })
   }
 
   /**
@@ -304,19 +304,19 @@ export class NodeMembership implements Membership {
     return this.#liveness.isClockOff ? '' : this.#configuration
   }
 
-  #hear(beat: Beat): void {
-    // these servers have no table of the hive, so beats received here say nothing about members on other servers
-    if (this.#localTable.isMissing) return this.#lost.hear(beat.number)
-    this.#liveness.hear(beat)
-    this.#admission.hear(beat, this.table)
-    this.#unreached.hear(beat.number)
-    const skewMs = this.#liveness.skewMs(beat.number)
-    const isSkewed = beat.number !== this.number && Math.abs(skewMs) > skewMaxMs
-    if (isSkewed === this.#skewed.has(beat.number)) return
-    if (!isSkewed) this.#skewed.delete(beat.number)
+  #hear(heartbeat: Heartbeat): void {
+    // these servers have no table of the hive, so heartbeats received here say nothing about members on other servers
+    if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
+    this.#liveness.hear(heartbeat)
+    this.#admission.hear(heartbeat, this.table)
+    this.#unreached.hear(heartbeat.number)
+    const skewMs = this.#liveness.skewMs(heartbeat.number)
+    const isSkewed = heartbeat.number !== this.number && Math.abs(skewMs) > skewMaxMs
+    if (isSkewed === this.#skewed.has(heartbeat.number)) return
+    if (!isSkewed) this.#skewed.delete(heartbeat.number)
     else {
-      this.#skewed.add(beat.number)
-      const name = nodeOf(this.table, beat.number)?.name ?? beat.number
+      this.#skewed.add(heartbeat.number)
+      const name = nodeOf(this.table, heartbeat.number)?.name ?? heartbeat.number
       this.#deps.logger.warn({ node: name, skew_ms: Math.round(skewMs) }, 'The clocks of two nodes are more than a second apart')
     }
   }
@@ -357,7 +357,7 @@ export class NodeMembership implements Membership {
       sharing.map(({ number }) => number),
       (node) => {
         const idleMs = node === 0 ? 0 : this.#liveness.idleMs(node)
-        if (idleMs <= 2 * beatEveryMs || idleMs >= lostMs) return Infinity
+        if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
         const nowMs = this.#deps.clock.nowMs()
         // the silent node may have ended while this one was suspended and received nothing
         const lastSignMs = this.#liveness.lastSignMs(node)
@@ -368,7 +368,7 @@ export class NodeMembership implements Membership {
     for (const handler of this.#handlers) handler()
   }
 
-  /** A shard's new leader acknowledges nothing until this one has given up leadership, so it is told before the next beat is due. */
+  /** A shard's new leader acknowledges nothing until this one has given up leadership, so it is told before the next heartbeat is due. */
   #announceLeadership(): void {
     const before = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
@@ -392,7 +392,7 @@ export class NodeMembership implements Membership {
     this.work.discovered(unseen)
   }
 
-  /** Logs which nodes have stopped or resumed sending beats. A node without contact can't know this. */
+  /** Logs which nodes have stopped or resumed sending heartbeats. A node without contact can't know this. */
   #tellSilent(): void {
     if (this.isCutOff) return
     for (const { number, name, state } of this.table.nodes) {
@@ -418,12 +418,12 @@ export class NodeMembership implements Membership {
         : null
     if (change(this.table) === null) return
     this.#telling = true
-    // servers that are away are asked again with the next beat
-    await this.#localTable.change(change, beatEveryMs).catch(() => {})
+    // servers that are away are asked again with the next heartbeat
+    await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
     this.#telling = false
   }
 
-  /** A node that was cut off together with its server has heard its own beats, and takes all others for lost until their beats arrive. */
+  /** A node that was cut off together with its server has heard its own heartbeats, and takes all others for lost until their heartbeats arrive. */
   get #mayPlan(): boolean {
     return !this.isCutOff && this.isAdmitted && this.#localTable.answeringMs >= listenMs
   }
@@ -441,7 +441,7 @@ export class NodeMembership implements Membership {
     }
     this.#planning = true
     try {
-      await this.#localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), beatEveryMs)
+      await this.#localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
     } catch (thrown) {
       const isAway = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
       if (!isAway) this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')

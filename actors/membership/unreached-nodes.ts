@@ -1,4 +1,4 @@
-// Without NATS there are no beats, and a node that dies would leave its targets and rule groups to nobody. So nodes without contact ask each other by HTTP.
+// Without NATS there are no heartbeats, and a node that dies would leave its targets and rule groups to nobody. So nodes without contact ask each other by HTTP.
 // They take over the work of a node that does not answer, if none of them has contact and they are at least half of the hive. That node may be alive behind a
 // split, and do the work as well; this does less harm than alerts that nobody evaluates.
 import type { Logger } from '../../src/base/logger.ts'
@@ -22,7 +22,7 @@ export class UnreachedNodes {
     this.#logger = logger
   }
 
-  /** Whether others do the work of a node. When the servers are back, this holds until a beat of the node arrives. */
+  /** Whether others do the work of a node. When the servers are back, this holds until a heartbeat of the node arrives. */
   has(node: number): boolean {
     return this.#away.has(node)
   }
@@ -32,13 +32,13 @@ export class UnreachedNodes {
     this.#away.delete(node)
   }
 
-  /** To be called with every beat. */
+  /** To be called with every heartbeat. */
   async look(membership: Pick<Membership, 'isCutOff' | 'table'>): Promise<void> {
     if (this.#isLooking || this.others === null || !membership.isCutOff) return
     this.#isLooking = true
     const startMs = this.#clock.monotonicMs()
     const { hearing, silent } = await this.others().finally(() => (this.#isLooking = false))
-    // beats may have come meanwhile
+    // heartbeats may have come meanwhile
     if (!membership.isCutOff) return
     const nodes = membership.table.nodes.filter(({ state }) => state !== 'left')
     const mayTakeOver = hearing === 0 && 2 * silent.length <= nodes.length

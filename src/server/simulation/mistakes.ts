@@ -121,7 +121,7 @@ export const mistakes = {
             (message, reply) => {
               if (subject !== 'hive.beat') return handler(message, reply)
               known.set((message.body as { number: number }).number, [message, reply])
-              for (const beat of known.values()) handler(...beat)
+              for (const heartbeat of known.values()) handler(...heartbeat)
             },
             queue,
           )

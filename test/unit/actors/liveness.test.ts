@@ -2,25 +2,25 @@ import { expect, it } from 'vitest'
 import { Liveness } from '../../../actors/membership/liveness.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
-it('tells a clock that is wrong from beats that were held back', async () => {
+it('tells a clock that is wrong from heartbeats that were held back', async () => {
   const clock = simulatedClock(1_000_000)
   const liveness = new Liveness(clock, 1)
-  const beat = (lateMs: number, skewMs = 0): void =>
+  const heartbeat = (lateMs: number, skewMs = 0): void =>
     liveness.hear({ number: 2, configuration: '', wallMs: clock.nowMs() - lateMs + skewMs })
   for (let i = 0; i < 40; i++) {
-    beat(5)
+    heartbeat(5)
     await clock.advance(1000)
   }
   // Servers hang for twelve seconds, and then deliver what they had.
   await clock.advance(12_000)
-  for (let lateMs = 12_000; lateMs >= 0; lateMs -= 1000) beat(lateMs)
+  for (let lateMs = 12_000; lateMs >= 0; lateMs -= 1000) heartbeat(lateMs)
   expect(Math.abs(liveness.skewMs(2))).toBeLessThan(10)
   for (let i = 0; i < 31; i++) {
     await clock.advance(1000)
-    beat(5, -3000)
+    heartbeat(5, -3000)
   }
   expect(liveness.skewMs(2)).toBe(-3005)
-  beat(5, 4000)
+  heartbeat(5, 4000)
   expect(liveness.skewMs(2)).toBe(3995)
   expect(liveness.skewMs(3)).toBe(0)
 })

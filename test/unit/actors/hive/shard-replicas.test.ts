@@ -129,7 +129,7 @@ it('gives no answer that lacks a replica which was dropped meanwhile', async () 
   await expect(during).rejects.toMatchObject({ code: 'UNAVAILABLE' })
 })
 
-// how long ago: the logs paused, beats paused, another node claimed the shard, the servers confirmed the end of its log
+// how long ago: the logs paused, heartbeats paused, another node claimed the shard, the servers confirmed the end of its log
 it.each([
   ['little is written', 0, 600_000, 600_000, 60_000, 'answers'],
   ['another node is away', 600_000, 0, 600_000, 60_000, 'answers'],
