@@ -23,7 +23,7 @@ export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAl
 }
 
 /** The node that acknowledges records to their writers: the first living one with an in-sync replica, or else with a partial one. */
-export function tellerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
+export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const isThere = (node: number): boolean => node === membership.number || membership.isAlive(node)
   const leader = leaderOf(membership, shard)
   return isThere(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isThere) ?? leader)

@@ -14,7 +14,7 @@ const allCharactersMax = 300_000
 const sweepEveryMs = 60_000
 
 export type RuleAlerts = Readonly<{ rule: string; firing: readonly SentAlert[] }>
-type News = RuleAlerts & Readonly<{ resolved: readonly string[] }>
+type AlertUpdate = RuleAlerts & Readonly<{ resolved: readonly string[] }>
 
 function charactersOf({ labels, annotations }: Pick<SentAlert, 'labels' | 'annotations'>): number {
   return [...labels, ...annotations].reduce((sum, text) => sum + text.length + 1, alertCharacters)
@@ -27,7 +27,7 @@ export class FiringAlerts {
   /** By rule, and by the labelsKey of the alert. */
   readonly #rules = new Map<string, Map<string, SentAlert>>()
   #sweptMs: number
-  /** Grows with all news. */
+  /** Grows with every update. */
   changes = 0
   /** Called when this node has learned of alerts that were sent while it was away. */
   onRecall: () => void = () => {}
@@ -36,26 +36,26 @@ export class FiringAlerts {
     this.#bus = bus
     this.#clock = clock
     this.#sweptMs = clock.monotonicMs()
-    this.#unsubscribe = bus.subscribe(subject, ({ body }) => this.#hear(body as News))
+    this.#unsubscribe = bus.subscribe(subject, ({ body }) => this.#hear(body as AlertUpdate))
   }
 
   /** @param rule names the rule in the same way on all nodes. */
   tell(rule: string, alerts: readonly Alert[]): void {
-    let news = { rule, firing: [] as SentAlert[], resolved: [] as string[] }
+    let update = { rule, firing: [] as SentAlert[], resolved: [] as string[] }
     let characters = 0
     for (const { state, labels, annotations, value, activeAtMs, firedAtMs, validUntilMs } of alerts) {
       const size = charactersOf({ labels, annotations })
       if (size > messageCharactersMax) continue
       if (characters + size > messageCharactersMax) {
-        this.#publish(news)
-        news = { rule, firing: [], resolved: [] }
+        this.#publish(update)
+        update = { rule, firing: [], resolved: [] }
         characters = 0
       }
       characters += size
-      if (state === 'firing') news.firing.push({ labels, annotations, value, activeAtMs, firedAtMs, validUntilMs })
-      else news.resolved.push(labelsKey(labels))
+      if (state === 'firing') update.firing.push({ labels, annotations, value, activeAtMs, firedAtMs, validUntilMs })
+      else update.resolved.push(labelsKey(labels))
     }
-    this.#publish(news)
+    this.#publish(update)
   }
 
   /** The alerts of a rule that fire, as far as Alertmanagers know. */
@@ -76,7 +76,7 @@ export class FiringAlerts {
       .filter(({ firing }) => firing.length > 0)
   }
 
-  /** Adds alerts from another node's `all`, unless this node has later news of them. */
+  /** Adds alerts from another node's `all`, unless this node has later updates of them. */
   recall(rules: readonly RuleAlerts[]): void {
     for (const { rule, firing } of rules) {
       const known = this.#rules.get(rule)
@@ -90,17 +90,17 @@ export class FiringAlerts {
     this.#unsubscribe()
   }
 
-  #publish(news: News): void {
+  #publish(update: AlertUpdate): void {
     // without a connection, this node does not receive its own message
-    this.#hear(news)
+    this.#hear(update)
     try {
-      this.#bus.publish(subject, { body: news })
+      this.#bus.publish(subject, { body: update })
     } catch {
       // the servers have a smaller limit: the next node relies on the series ALERTS
     }
   }
 
-  #hear({ rule, firing, resolved }: News): void {
+  #hear({ rule, firing, resolved }: AlertUpdate): void {
     const alerts = this.#rules.get(rule) ?? new Map<string, SentAlert>()
     this.#rules.set(rule, alerts)
     this.changes++

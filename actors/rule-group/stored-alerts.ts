@@ -1,4 +1,4 @@
-// A node forgets the firing alerts (firing-alerts.ts) when it ends, and misses the news while it is away. So one node stores them on the NATS servers, and a
+// A node forgets the firing alerts (firing-alerts.ts) when it ends, and misses the updates while it is away. So one node stores them on the NATS servers, and a
 // node that returns reads them. It can then continue these alerts even if all other nodes are gone, together with the series ALERTS.
 import type { VersionedValue } from '../../cluster/ports.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
@@ -21,7 +21,7 @@ const bytesPerMsMax = 100
 export class StoredAlerts {
   readonly #deps: StoredAlertsDependencies
   #readMs = -Infinity
-  /** What the servers have; null if another node may have written since. `changes`: the count of the news that it contains. */
+  /** What the servers have; null if another node may have written since. `changes`: the count of the updates that it contains. */
   #stored: Readonly<{ version: number; isEmpty: boolean; changes?: number }> | null = null
   #pausedUntilMs = -Infinity
   #timer: Timer | null = null

@@ -49,9 +49,9 @@ export class Pauses {
   /** Follows orders of users, unless a later order about the same is known. The orders are on the disk when this returns. */
   take(orders: readonly Pause[]): void {
     const { disk, clock, dataDirectory } = this.#deps
-    const news = orders.filter((order) => isLater(order, this.#pauses.get(keyOf(order.kind, order.of, order.one))))
-    if (news.length === 0) return
-    for (const order of news) this.#set(order)
+    const newer = orders.filter((order) => isLater(order, this.#pauses.get(keyOf(order.kind, order.of, order.one))))
+    if (newer.length === 0) return
+    for (const order of newer) this.#set(order)
     for (const [key, { orderedMs }] of this.#pauses) if (orderedMs + pauseMsMax < clock.nowMs()) this.#pauses.delete(key)
     makeDurableDirectory(disk, `${dataDirectory}/promhive`)
     replaceFile(disk, this.#path, utf8Bytes(JSON.stringify(this.all())))

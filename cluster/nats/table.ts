@@ -21,7 +21,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     config: { subjects: [names.tableSubject], discard: DiscardPolicy.Old, max_msgs: versionsKept },
     isBesideOthers: false,
   })
-  const news = `${names.root}.news.table`
+  const changeSubject = `${names.root}.news.table`
   const watchers = new Set<{ told: TableValue | null; handler: (value: TableValue) => void }>()
   let timer: Timer | null = null
   let looking = false
@@ -60,7 +60,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     read,
     async write(value, expected) {
       const version = await write(value, expected)
-      if (version !== null && link.connected) link.connection!.publish(news)
+      if (version !== null && link.connected) link.connection!.publish(changeSubject)
       return version
     },
     watch(handler) {
@@ -68,7 +68,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       watchers.add(watcher)
       if (untell === null) {
         untell = link.onTurn(look)
-        link.whenConnected((connection) => connection.subscribe(news, { callback: look }))
+        link.whenConnected((connection) => connection.subscribe(changeSubject, { callback: look }))
       }
       look()
       return () => void watchers.delete(watcher)

@@ -421,7 +421,7 @@ export class LogAppender implements Appender {
 
   #durable(outbox: ShardOutbox, offset: number, record: Sealed, size: number): void {
     outbox.durable = offset
-    // no append waits for earlier records that were kept, so reports that they were applied are dropped
+    // no append waits for earlier records that were kept, so acks that they were applied are dropped
     for (const earlier of outbox.early.keys()) if (earlier < offset) outbox.early.delete(earlier)
     const waiter: RecordWaiter = { parts: record.parts, floats: record.floats, size, sinceMs: this.#options.clock.monotonicMs() }
     const early = outbox.early.get(offset)
@@ -467,7 +467,7 @@ export class LogAppender implements Appender {
     if (isPartial) outbox.partialUntil = Math.max(outbox.partialUntil, offset)
     if (refusals !== null && offset > outbox.announcedAt) this.#announceAgain(outbox, refusals)
     if (refusals !== null) this.#suspectClock(outbox, refusals)
-    // records are applied in order, so the earlier ones are applied too, and only the reports got lost
+    // records are applied in order, so the earlier ones are applied too, and only the acks got lost
     for (const [earlier, one] of outbox.waiting) {
       if (earlier >= offset) break
       outbox.waiting.delete(earlier)

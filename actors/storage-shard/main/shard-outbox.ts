@@ -37,11 +37,11 @@ export interface ShardOutbox {
   durable: number
   /** By offset: refusals of records that were applied before the log confirmed them. */
   readonly early: Map<number, Uint32Array | null>
-  /** Whether a report that a record was applied is overdue, and none has arrived since: until then, appends do not wait for these reports. */
+  /** Whether an ack that a record was applied is overdue, and none has arrived since: until then, appends do not wait for these reports. */
   isSilent: boolean
   /** Offset of the newest record when all series were last to be announced again: refusals up to there need no further announcement. */
   announcedAt: number
-  /** Offset of the last record that a partial replica has reported. */
+  /** Offset of the last record that a partial replica has acknowledged. */
   partialUntil: number
   /** The next record asks for a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a check. */
   checkClockBeforeMs: number

@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { PromhiveError } from '../../base/errors.ts'
 import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-answers.ts'
-import { tellGone } from '../../../actors/hive/gone-news.ts'
+import { describeGone } from '../../../actors/hive/data-loss-logger.ts'
 import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
@@ -204,7 +204,7 @@ export function printStatus(status: ClusterStatus): string[] {
           `${status.node} stores ${status.recordsKept} records on its disk, which the NATS servers have not accepted yet; see its log for the reason`,
         ]
       : []),
-    ...((status.gone ?? null) === null ? [] : [tellGone(status.gone!)]),
+    ...((status.gone ?? null) === null ? [] : [describeGone(status.gone!)]),
     ...(status.cutOff ? [`${status.node} has no contact to the hive: this is the last known state`] : []),
   ]
 }

@@ -6,7 +6,7 @@ import { goneOf } from '../../../cluster/placement/later-logs.ts'
 import { planShards } from '../../../cluster/placement/plan-shards.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
-import { goneStatus } from '../../../actors/hive/gone-news.ts'
+import { goneStatus } from '../../../actors/hive/data-loss-logger.ts'
 import { lostMs } from '../../../actors/membership/liveness.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 

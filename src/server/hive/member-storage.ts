@@ -26,13 +26,13 @@ import {
 } from '../../../protocols/bus/peer-message.ts'
 import { decodeTable, logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
-import { AppliedNews } from '../../../actors/hive/applied-news.ts'
+import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
 import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
 import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
 import { EarlySender } from '../../../actors/hive/early-sender.ts'
 import { Farewells } from '../../../actors/hive/farewells.ts'
-import { GoneNews } from '../../../actors/hive/gone-news.ts'
+import { DataLossLogger } from '../../../actors/hive/data-loss-logger.ts'
 import { handOver } from '../../../actors/hive/hand-over.ts'
 import { HiveHolders } from '../../../actors/hive/hive-holders.ts'
 import { HiveLog } from '../../../actors/hive/hive-log.ts'
@@ -89,7 +89,7 @@ export class MemberStorage implements HivePart {
   readonly horizon: RetentionHorizon
   readonly #deps: MemberStorageDependencies
   readonly #log: HiveLog
-  readonly #news: AppliedNews
+  readonly #acks: RecordAcks
   readonly #peers: Peers
   #replicas: ShardReplicas | null = null
   #spool: Spool | null = null
@@ -99,7 +99,7 @@ export class MemberStorage implements HivePart {
   /** For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all replicas. */
   readonly #found: ReadonlyMap<number, number>
   #hasEnded = true
-  #gone: GoneNews | null = null
+  #gone: DataLossLogger | null = null
   #received: ReceivedRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
@@ -117,7 +117,7 @@ export class MemberStorage implements HivePart {
     const { membership, disk, dataDirectory } = deps
     this.horizon = new RetentionHorizon(deps.bus)
     this.#log = new HiveLog(deps.log, deps.clock)
-    this.#news = new AppliedNews(deps.bus, membership, deps.clock, this.#log)
+    this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#log)
     this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#changes = new LogChanges({
       ...deps,
@@ -196,11 +196,11 @@ export class MemberStorage implements HivePart {
   }
 
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
-    const tell = (): void => this.#news.applied(shard, offset, refusals, publisher)
+    const acknowledge = (): void => this.#acks.applied(shard, offset, refusals, publisher)
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // if this node failed now, the servers might be the only others with this record, so it is written to disk before it is acknowledged
-    if (this.#news.tells(shard) && this.#mayBeOnlyReplica(shard, isOwn)) void this.#received!.writeSoon().then(tell)
-    else tell()
+    if (this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn)) void this.#received!.writeSoon().then(acknowledge)
+    else acknowledge()
   }
 
   /**
@@ -247,7 +247,7 @@ export class MemberStorage implements HivePart {
   }
 
   mayWait(shard: number): boolean {
-    return this.#replicas !== null && !this.#news.tells(shard)
+    return this.#replicas !== null && !this.#acks.acknowledges(shard)
   }
 
   isInUse(shard: number, log: number): boolean {
@@ -279,7 +279,7 @@ export class MemberStorage implements HivePart {
     const { clock, membership, log, bus, logger } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
-    this.#news.tell((shard, offset, refusals, isPartial) => {
+    this.#acks.onAck((shard, offset, refusals, isPartial) => {
       this.#log.applied(shard, offset)
       appender.applied(shard, offset, refusals, isPartial)
     })
@@ -299,7 +299,7 @@ export class MemberStorage implements HivePart {
     const own = new ReplicaResponder({ ...this.#deps, replicas, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
     this.#log.announceBy(appender)
     membership.onChange(() => this.#useLogs())
-    this.#gone = new GoneNews({ membership, clock, logger })
+    this.#gone = new DataLossLogger({ membership, clock, logger })
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
@@ -446,7 +446,7 @@ export class MemberStorage implements HivePart {
     this.#brought?.stop()
     this.#trimming?.stop()
     this.#farewells?.stop()
-    this.#news.stop()
+    this.#acks.stop()
     this.horizon.stop()
     void this.#peers.close()
   }

@@ -6,18 +6,18 @@ import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { GoneStatus } from '../../protocols/http/cluster-answers.ts'
 import type { Membership } from '../membership/membership.ts'
 
-export type GoneNewsDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
+export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
 
 /** New logs of all shards begin at about the same time: after this wait, one message reports all of them. */
 const quietMs = 10_000
 
-export class GoneNews {
-  readonly #deps: GoneNewsDependencies
+export class DataLossLogger {
+  readonly #deps: DataLossLoggerDependencies
   readonly #unwatch: () => void
   #toldMs: number
   #timer: Timer | null = null
 
-  constructor(deps: GoneNewsDependencies) {
+  constructor(deps: DataLossLoggerDependencies) {
     this.#deps = deps
     this.#toldMs = this.#newestMs
     this.#unwatch = deps.membership.onChange(() => {
@@ -36,7 +36,7 @@ export class GoneNews {
     this.#toldMs = Math.max(this.#toldMs, this.#newestMs)
     const first = table.nodes.find((node) => node.state !== 'left' && (node.number === number || membership.isAlive(node.number)))
     const gone = goneStatus(table)
-    if (gone !== null && first?.number === number) logger.error(gone, tellGone(gone))
+    if (gone !== null && first?.number === number) logger.error(gone, describeGone(gone))
   }
 
   stop(): void {
@@ -52,7 +52,7 @@ export function goneStatus(table: ClusterTable): GoneStatus | null {
   return { records, shards, from: fromMs === 0 ? null : new Date(fromMs).toISOString(), until: new Date(toMs).toISOString() }
 }
 
-export function tellGone({ records, shards, from, until }: GoneStatus): string {
+export function describeGone({ records, shards, from, until }: GoneStatus): string {
   const many = records === 0 ? 'An unknown number of' : `At least ${records}`
   const when = from === null ? `all until ${until}` : `from ${from} until ${until}`
   return `${many} records of ${shards} ${shards === 1 ? 'shard' : 'shards'} are gone for good, ${when}: the NATS servers had lost them, and no node has them`

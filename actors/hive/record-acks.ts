@@ -1,11 +1,11 @@
 // The leader of a shard reports to the writer of each record that it was applied, and which samples were rejected. Only then is an append complete.
-// A node that returns and is the leader again may have a large backlog, so the node that replaced it continues to report to writers for a while.
+// A node that returns and is the leader again may have a large backlog, so the node that replaced it continues to send acks for a while.
 // A new leader waits until the previous one has given up leadership, or has been silent for seconds: if that one has just lost contact, it still answers
 // queries, without the newest records and without a warning.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { silentMs } from '../membership/liveness.ts'
-import { tellerOf, type Membership } from '../membership/membership.ts'
+import { acknowledgerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { HiveLog } from './hive-log.ts'
 
@@ -13,10 +13,10 @@ import type { HiveLog } from './hive-log.ts'
 export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean) => void
 type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
 /** `offsets`: shard and offset of each record of one writer, in turn. `refusals` and `partial` name records by their index in `offsets`. */
-type News = { offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
+type AckBatch = { offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
-/** How long a former leader continues to report: less than the time after which readers trust the new one (hive-holders.ts). */
-const tellOnMs = 8_000
+/** How long a former leader continues to send acks: less than the time after which readers trust the new one (hive-holders.ts). */
+const ackGraceMs = 8_000
 
 const unsureMs = 1_100
 const claimedLookMs = 20
@@ -25,7 +25,7 @@ const claimedMsMax = silentMs + 1_000
 
 const subjectOf = (node: number): string => `hive.applied.${node}`
 
-export class AppliedNews {
+export class RecordAcks {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
@@ -33,10 +33,10 @@ export class AppliedNews {
   /** By shard: when this node was last the leader. */
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
-  readonly #waiting = new Map<number, News>()
+  readonly #waiting = new Map<number, AckBatch>()
   /** Records that were applied while this node was cut off. */
   readonly #unsure: Applied[] = []
-  /** By shard: records that wait for the previous leader, in order. A writer takes a report for one of all earlier records, and would miss their refusals. */
+  /** By shard: records that wait for the previous leader, in order. A writer takes an ack for one of all earlier records, and would miss their refusals. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
   #onApplied: OnApplied = () => {}
 
@@ -46,7 +46,7 @@ export class AppliedNews {
     this.#bus = bus
     this.#membership = membership
     this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
-      const { offsets, refusals, partial = [] } = body as News
+      const { offsets, refusals, partial = [] } = body as AckBatch
       const refused = new Map(refusals)
       const unsure = new Set(partial)
       for (let i = 0; i < offsets.length; i += 2) this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i))
@@ -54,13 +54,15 @@ export class AppliedNews {
   }
 
   /** Sets the function that is called for this node's own records. */
-  tell(onApplied: OnApplied): void {
+  onAck(onApplied: OnApplied): void {
     this.#onApplied = onApplied
   }
 
   /** Whether this node reports to writers which records of a shard are applied. */
-  tells(shard: number): boolean {
-    return tellerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < tellOnMs
+  acknowledges(shard: number): boolean {
+    return (
+      acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
+    )
   }
 
   /** A replica on this node has applied a record. */
@@ -95,7 +97,7 @@ export class AppliedNews {
   }
 
   #mustWait(shard: number): boolean {
-    return tellerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
+    return acknowledgerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
   /** A node that was cut off together with its server has heard its own heartbeats all the time. So another node may have seemed silent, and have been the leader until just now. */
@@ -112,21 +114,21 @@ export class AppliedNews {
   #appliedNow(...[shard, offset, refusals, publisher, isPartial]: Applied): void {
     const { number } = this.#membership
     const nowMs = this.#clock.monotonicMs()
-    if (tellerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
-    else if (!(nowMs - this.#leaderMs[shard]! < tellOnMs)) return
+    if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
+    else if (!(nowMs - this.#leaderMs[shard]! < ackGraceMs)) return
     const writer = Math.floor(publisher / publisherEpochs)
     if (writer === number) return this.#onApplied(shard, offset, refusals, isPartial)
     if (writer === 0) return
     if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
-    let news = this.#waiting.get(writer)
-    if (news === undefined) this.#waiting.set(writer, (news = { offsets: [], refusals: [] }))
-    if (refusals !== null) news.refusals.push([news.offsets.length, refusals])
-    if (isPartial) (news.partial ??= []).push(news.offsets.length)
-    news.offsets.push(shard, offset)
+    let acks = this.#waiting.get(writer)
+    if (acks === undefined) this.#waiting.set(writer, (acks = { offsets: [], refusals: [] }))
+    if (refusals !== null) acks.refusals.push([acks.offsets.length, refusals])
+    if (isPartial) (acks.partial ??= []).push(acks.offsets.length)
+    acks.offsets.push(shard, offset)
   }
 
   #send(): void {
-    for (const [writer, news] of this.#waiting) this.#bus.publish(subjectOf(writer), { body: news })
+    for (const [writer, acks] of this.#waiting) this.#bus.publish(subjectOf(writer), { body: acks })
     this.#waiting.clear()
   }
 

@@ -1,7 +1,7 @@
 // Who tells writers that their records are applied: one node a shard, and the next one while that is silent.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { AppliedNews } from '../../../../actors/hive/applied-news.ts'
+import { RecordAcks } from '../../../../actors/hive/record-acks.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
 const answering = { sinceFailureMs: Infinity }
@@ -13,7 +13,7 @@ it('the leader of a shard tells its writers', async () => {
   const nodes = [1, 2, 3].map((number) => {
     const bus = { publish: (subject) => told.push(`${number} tells ${subject}`), subscribe: () => () => {} }
     const table = { rows: [{ ready: [1, 2], learning: [3] }] }
-    return new AppliedNews(bus, { number, table, isAlive: (node) => !dead.has(node), isClaimed: () => false }, clock, answering)
+    return new RecordAcks(bus, { number, table, isAlive: (node) => !dead.has(node), isClaimed: () => false }, clock, answering)
   })
   const applied = async (offset) => {
     for (const node of nodes) node.applied(0, offset, null, 3 * publisherEpochs + 1)
@@ -31,16 +31,16 @@ it('the leader of a shard tells its writers', async () => {
   expect(await applied(4)).toEqual(['1 tells hive.applied.3'])
 })
 
-it('a writer learns that a report is that of a partial replica', async () => {
+it('a writer learns that an ack is that of a partial replica', async () => {
   const clock = simulatedClock(1.7e12)
   const listeners = new Map()
   const bus = { publish: (subject, message) => listeners.get(subject)(message), subscribe: (subject, hear) => listeners.set(subject, hear) }
   const table = { rows: [{ ready: [1], learning: [], partial: [2] }, { ready: [2], learning: [] }] } // prettier-ignore
   const [holder, writer] = [2, 3].map(
-    (number) => new AppliedNews(bus, { number, table, isAlive: (node) => node !== 1, isClaimed: () => false }, clock, answering),
+    (number) => new RecordAcks(bus, { number, table, isAlive: (node) => node !== 1, isClaimed: () => false }, clock, answering),
   )
   const told = []
-  writer.tell((shard, _offset, _refusals, isPartial) => told.push({ shard, isPartial }))
+  writer.onAck((shard, _offset, _refusals, isPartial) => told.push({ shard, isPartial }))
   for (const shard of [1, 0]) holder.applied(shard, 1, null, 3 * publisherEpochs + 1)
   await clock.advance(1)
   expect(told).toEqual([
@@ -57,13 +57,13 @@ it.each([
   const told = []
   const bus = { publish: (subject) => told.push(subject), subscribe: () => () => {} }
   const table = { rows: [{ ready: [1, 2], learning: [] }] }
-  const news = new AppliedNews(
+  const acks = new RecordAcks(
     bus,
     { number: 1, table, isAlive: () => true, isClaimed: () => clock.monotonicMs() < claimedMs },
     clock,
     answering,
   )
-  news.applied(0, 1, null, 3 * publisherEpochs + 1)
+  acks.applied(0, 1, null, 3 * publisherEpochs + 1)
   await clock.advance(waitMs - 50)
   expect(told).toEqual([])
   await clock.advance(100)
@@ -85,7 +85,7 @@ it.each([
       return clock.monotonicMs()
     },
   }
-  new AppliedNews(bus, membership, clock, log).applied(0, 1, null, 3 * publisherEpochs + 1)
+  new RecordAcks(bus, membership, clock, log).applied(0, 1, null, 3 * publisherEpochs + 1)
   await clock.settle()
   await clock.advance(10_000)
   expect(toldMs).toEqual([waitMs])
@@ -95,12 +95,12 @@ it('reports records in order, also those that have waited', async () => {
   const clock = simulatedClock(1.7e12)
   const bus = { publish: () => {}, subscribe: () => () => {} }
   const membership = { number: 1, table: { rows: [{ ready: [1, 2] }] }, isAlive: () => true, isClaimed: () => clock.monotonicMs() < 5 }
-  const news = new AppliedNews(bus, membership, clock, answering)
+  const acks = new RecordAcks(bus, membership, clock, answering)
   const told = []
-  news.tell((_, offset) => told.push(offset))
-  news.applied(0, 1, null, publisherEpochs + 1)
+  acks.onAck((_, offset) => told.push(offset))
+  acks.applied(0, 1, null, publisherEpochs + 1)
   await clock.advance(10)
-  news.applied(0, 2, null, publisherEpochs + 1)
+  acks.applied(0, 2, null, publisherEpochs + 1)
   await clock.advance(100)
   expect(told).toEqual([1, 2])
 })
