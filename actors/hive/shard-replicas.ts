@@ -4,7 +4,7 @@ import type { ReplicaStatus } from '../../protocols/http/cluster-answers.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { owes, strayOf, withBrought, withReturned } from '../../cluster/placement/later-logs.ts'
+import { owes, divergenceOf, withBrought, withReturned } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
@@ -124,11 +124,11 @@ export class ShardReplicas {
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
       // such a replica follows the current log, but has older samples that the others lack. Of two such replicas, one is replaced first
-      const isStray = strayOf(row, membership.number) !== null && this.isInUse(shard)
-      const isSource = (node: number): boolean => node < membership.number || (node > membership.number && strayOf(row, node) === null)
-      if (isStray && row.ready.some(isSource)) this.#replicas[shard]!.isOutdated = true
+      const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
+      const isSource = (node: number): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
+      if (isDiverged && row.ready.some(isSource)) this.#replicas[shard]!.isOutdated = true
       const held = this.#held(shard)
-      if (owes(row, membership.number) && !isStray && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
+      if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
       if (this.isMoving(shard)) return
       const next = nextStates[this.#roleIn(row, held)][held]
       const isCopying = next === 'making' || next === 'renewing'
@@ -281,14 +281,14 @@ export class ShardReplicas {
     await membership.demote(shard)
     const place = workers.placeOf(shard)
     if (place === null) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is not open yet`, { shard })
-    const stray = strayOf(membership.table.rows[shard]!, membership.number)
-    const offset = Math.min(sharedUntil(membership.table.rows[shard]!, place), stray?.from ?? Infinity)
+    const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
+    const offset = Math.min(sharedUntil(membership.table.rows[shard]!, place), diverged?.from ?? Infinity)
     if (offset < place.offset) {
       const { samples, fromMs, toMs: newestMs } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
       if (this.#stopped) return
       const had = { offset: place.offset, newestMs, isTorn: this.#deps.isTorn(shard, place.offset) }
       await membership.changeLogs!(shard, (row) => withReturned(row, place.log, had))
-      if (stray !== null) await membership.changeLogs!(shard, (row) => withReturned(row, stray.log, { ...had, offset: stray.to }))
+      if (diverged !== null) await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
       const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
       logger.info({ shard, samples, from }, 'Samples that only this copy of a shard had are in the log of the hive now')
     }

@@ -14,8 +14,8 @@ export function withNewLog(row: TableRow, node: number, lost: number, next: Late
 /** The replica that the newest log began with is lost or away: the log now begins with the replica of `node`, which has fewer records. */
 export function withBase(row: TableRow, node: number, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
-  const { gone: before, owed: owedBefore, base: baseBefore, stray } = row.logs!.at(-1)!
-  const away = [...new Set([...(stray?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
+  const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged } = row.logs!.at(-1)!
+  const away = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
   return {
     ...row,
     logs: row.logs!.with(-1, {
@@ -23,14 +23,14 @@ export function withBase(row: TableRow, node: number, { first, base, gone, owed 
       base,
       gone: before === undefined || gone === undefined ? (gone ?? before) : sumOf([before, gone]),
       owed: owed === undefined ? owedBefore : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
-      stray: away.length === 0 ? undefined : { nodes: away, base: Math.max(baseBefore, stray?.base ?? 0) },
+      stray: away.length === 0 ? undefined : { nodes: away, base: Math.max(baseBefore, diverged?.base ?? 0) },
     }),
   }
 }
 
 /** The records of the log `log` that a node's replica has and the other replicas lack: those after `from`, up to `to`. Null if its replica began like theirs. */
-export function strayOf({ logs = [] }: TableRow, node: number): Readonly<{ log: number; from: number; to: number }> | null {
-  const at = logs.findIndex(({ stray }) => stray?.nodes.includes(node) === true)
+export function divergenceOf({ logs = [] }: TableRow, node: number): Readonly<{ log: number; from: number; to: number }> | null {
+  const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
   return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
 }
 
@@ -96,7 +96,7 @@ export function withBrought(row: TableRow, node: number): TableRow | null {
 }
 
 export function owes({ logs = [] }: TableRow, node: number): boolean {
-  return logs.some(({ owed, stray }) => owed?.nodes.includes(node) === true || stray?.nodes.includes(node) === true)
+  return logs.some(({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true)
 }
 
 /** Samples of a shard from before this time may still be on their way from a replica of a lost log; -Infinity: none are. Nobody waits for silent nodes that have left. */

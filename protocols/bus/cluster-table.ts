@@ -33,14 +33,14 @@ export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: numb
 /** Nodes that may have samples from before `toMs` which the replica that a log began with lacks. A node is listed until it has written them to the log. */
 export type OwedSamples = Readonly<{ nodes: readonly number[]; toMs: number }>
 /** Nodes whose replicas began a log after the record `base`, and were away when it was continued from a replica with fewer records. */
-export type StrayCopies = Readonly<{ nodes: readonly number[]; base: number }>
+export type DivergedReplicas = Readonly<{ nodes: readonly number[]; base: number }>
 /** A log that has replaced a lost one: it begins at offset `first`, and continues a replica whose last record had the offset `base` in the log before. */
 export type LaterLog = Readonly<{
   first: number
   base: number
   gone?: GoneRecords | undefined
   owed?: OwedSamples | undefined
-  stray?: StrayCopies | undefined
+  stray?: DivergedReplicas | undefined
 }>
 export type TableRow = Readonly<{
   ready: readonly number[]
@@ -85,7 +85,7 @@ const laterLogs = list(
     base: count,
     gone: withDefault<GoneRecords | undefined>(gone, undefined),
     owed: withDefault<OwedSamples | undefined>(owed, undefined),
-    stray: withDefault<StrayCopies | undefined>(object({ nodes: list(count), base: count }), undefined),
+    stray: withDefault<DivergedReplicas | undefined>(object({ nodes: list(count), base: count }), undefined),
   }),
 )
 const row = object({

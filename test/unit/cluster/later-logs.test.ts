@@ -4,7 +4,7 @@ import {
   goneBehind,
   goneOf,
   owedUntilMs,
-  strayOf,
+  divergenceOf,
   withBase,
   withBrought,
   withNewLog,
@@ -71,6 +71,6 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
 
 it('remembers replicas that began a log with more records than the replica from which it is continued', () => {
   const row = withBase(withNewLog(first, 2, 1, { first: 1_000, base: 50 }), 1, { first: 1_000, base: 45 })
-  expect([strayOf(row, 1), strayOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
-  expect(strayOf(withBrought(row, 2), 2)).toBe(null)
+  expect([divergenceOf(row, 1), divergenceOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
+  expect(divergenceOf(withBrought(row, 2), 2)).toBe(null)
 })
