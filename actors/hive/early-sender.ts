@@ -1,8 +1,8 @@
-// While the NATS servers accept no records, this node sends the records that it keeps on disk to every node with a replica of their shard. Those nodes show them
+// While the NATS servers accept no records, this node sends the records that it spools on disk to every node with a replica of their shard. Those nodes show them
 // to queries, so that rules continue to work. Each node gets the records in order; those that accumulate while it answers are sent together.
 // A node holds them in memory only. So each request names the record before its first one, and a node that lacks this record gets all of them again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
-import type { EarlyRequest, KeptId, PeerRequest } from '../../protocols/bus/peer-message.ts'
+import type { EarlyRequest, SpooledId, PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -21,12 +21,12 @@ const triesMax = 4
 const retryMs = 100
 /** How long a writer waits for the nodes that show its record. */
 const patienceMs = 1_000
-/** How often nodes are asked whether they still have all kept records. */
+/** How often nodes are asked whether they still have all spooled records. */
 const lookEveryMs = 1_000
 const requestBytesMax = 4 << 20
 
-/** The last record of a shard that a node has taken, with its offset in the kept log. */
-type Shown = KeptId & Readonly<{ offset: number }>
+/** The last record of a shard that a node has taken, with its offset in the spool. */
+type Shown = SpooledId & Readonly<{ offset: number }>
 /** `next`: resolved by the delivery that has yet to begin. Writers do not wait for a silent node until it answers again. */
 type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isSilent: boolean }
 
@@ -41,7 +41,7 @@ export class EarlySender {
     this.#look()
   }
 
-  /** Resolves when queries see all kept records of the shard, or after `patienceMs`. */
+  /** Resolves when queries see all spooled records of the shard, or after `patienceMs`. */
   async send(shard: number): Promise<void> {
     const { membership, clock } = this.#deps
     const shown = this.#holders(shard).flatMap((node) => {
@@ -65,13 +65,13 @@ export class EarlySender {
     return [...ready, ...partial]
   }
 
-  #keptShards(): number[] {
+  #spooledShards(): number[] {
     const { membership, spool } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
   }
 
   #look(): void {
-    const shards = this.#keptShards()
+    const shards = this.#spooledShards()
     for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
     if (shards.length > 0) this.#lookLater()
   }
@@ -84,7 +84,7 @@ export class EarlySender {
     })
   }
 
-  /** Resolves when the node has all records that are kept now, or has failed to take them. */
+  /** Resolves when the node has all records that are spooled now, or has failed to take them. */
   #deliverTo(node: number): Promise<void> {
     let line = this.#lines.get(node)
     if (line === undefined) this.#lines.set(node, (line = { shown: new Map(), next: null, isSending: false, isSilent: false }))
@@ -118,10 +118,10 @@ export class EarlySender {
   /** Sends one request. @returns whether another one is needed. */
   async #sendSome(node: number, shown: Map<number, Shown>): Promise<boolean> {
     const { spool, workers, peers, membership } = this.#deps
-    const shards = this.#keptShards().filter((shard) => this.#holders(shard).includes(node))
+    const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
     if (shards.length === 0) return false
     const records: EarlyRequest['records'][number][] = []
-    const after: KeptId[] = []
+    const after: SpooledId[] = []
     const lasts = new Map<number, Shown>()
     let bytes = 0
     for (const shard of shards) {

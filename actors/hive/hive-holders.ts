@@ -8,7 +8,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import { decodeTable, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
-import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
+import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/shared/operations.ts'
 import { leaderOf, type Membership } from '../membership/membership.ts'
@@ -25,7 +25,7 @@ export interface OwnReplicas {
   /** Requests the end of a log from the NATS servers, to check whether they answer. Never rejects. */
   probe(): Promise<void>
   /** The shards in which queries here do not see one of these records. */
-  lacks(kept: readonly KeptId[]): Promise<number[]>
+  lacks(spooled: readonly SpooledId[]): Promise<number[]>
   /** This node's knowledge of some shards, and of the hive. */
   look(shards: readonly number[], revision: number): Promise<PeerView>
 }
@@ -74,7 +74,7 @@ type View = Readonly<{
   /** Shards with records that no reached node may know of. */
   outdated: ReadonlySet<number>
   /** By node: shards in which its replica lacks records that wait on the disks of their writers. */
-  lacksKept: ReadonlyMap<number, readonly number[]>
+  lacksSpooled: ReadonlyMap<number, readonly number[]>
 }>
 
 export class HiveHolders implements SeriesHolders {
@@ -156,7 +156,7 @@ export class HiveHolders implements SeriesHolders {
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return appendAll(open, shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
-            if (view!.lacksKept.get(node)?.includes(shard) === true) gaps!.lacksKept(shard)
+            if (view!.lacksSpooled.get(node)?.includes(shard) === true) gaps!.lacksSpooled(shard)
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)
             else if (view!.sure.has(shard)) continue
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
@@ -276,7 +276,7 @@ export class HiveHolders implements SeriesHolders {
     const lost = new Set<number>()
     const completeMs = new Map(shards.map((shard) => [shard, new Map<number, number>()]))
     const reached = new Set<number>()
-    const kept: KeptId[] = []
+    const spooled: SpooledId[] = []
     const forgetful = shards.map((): number[] => [])
     const ask = async (node: number): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
@@ -304,7 +304,7 @@ export class HiveHolders implements SeriesHolders {
         table: newer,
       } = known as PeerView
       if (isCutOff) cutOff.add(node)
-      appendAll(kept, newest)
+      appendAll(spooled, newest)
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
         completeMs.get(shard)!.set(node, untilMs?.[i] ?? heardMs)
@@ -332,9 +332,9 @@ export class HiveHolders implements SeriesHolders {
       const { ready } = table.rows[shard]!
       return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
     }
-    const lacksKept = await this.#lacksKept(reached, kept)
+    const lacksSpooled = await this.#lacksSpooled(reached, spooled)
     return {
-      lacksKept,
+      lacksSpooled,
       ends,
       cutOff,
       sure,
@@ -346,10 +346,10 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Asks nodes whether their replicas show the last records that writers keep: a node that has restarted, or could not be reached, gets these a little later. */
-  async #lacksKept(reached: ReadonlySet<number>, kept: readonly KeptId[]): Promise<Map<number, readonly number[]>> {
+  async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
     const ask = async (node: number): Promise<[number, readonly number[]]> => {
-      const after = kept.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
+      const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !reached.has(node)) return [node, all]
       const answer = node === number ? this.#own.lacks(after) : this.#peers.ask(node, { kind: 'early', records: [], after }, lookDeadlineMs)
@@ -370,7 +370,7 @@ export class HiveHolders implements SeriesHolders {
     for (const shard of shards) {
       const { ready } = membership.table.rows[shard]!
       const unfailed = ready.filter((node) => !failures.has(node))
-      const inSync = unfailed.filter((node) => view?.lacksKept.get(node)?.includes(shard) !== true)
+      const inSync = unfailed.filter((node) => view?.lacksSpooled.get(node)?.includes(shard) !== true)
       const left = inSync.length > 0 ? inSync : unfailed
       const hearing = left.filter((one) => view?.cutOff.has(one) !== true)
       const node = this.#best(hearing.length > 0 ? hearing : left)

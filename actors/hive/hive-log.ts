@@ -6,7 +6,7 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { appendAll } from '../../src/base/append-all.ts'
-import type { KeptId } from '../../protocols/bus/peer-message.ts'
+import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { isRepeatable } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/main/appender.ts'
 import type { EarlyRecord } from '../storage-shard/shared/operations.ts'
@@ -45,7 +45,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly confirmed = new ConfirmedEnds()
   readonly #needed = new Map<number, number>()
   /** By shard: the first record that remote write needs. It needs all records of a shard that is missing here. */
-  readonly #kept = new Map<number, number>()
+  readonly #retained = new Map<number, number>()
   #isSending = true
   /** By shard: a second reader of the records that this node's replica receives. */
   readonly #listeners = new Map<number, (record: LogRecord) => void>()
@@ -163,8 +163,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     void this.#keepUnheard(shard)
     // The record that was sent may still arrive, after newer samples of other writers, and shards then reject its late ones. The stored record may be late, and
     // has another sequence number, so that shards do not drop it as a duplicate.
-    const kept = await spool.keep(shard, record, isRepeatable(record) ? { publisher, sequence: id.sequence * 2 + 1 } : first)
-    return kept.kind === 'ok' ? { kind: 'kept' } : kept
+    const spooled = await spool.keep(shard, record, isRepeatable(record) ? { publisher, sequence: id.sequence * 2 + 1 } : first)
+    return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
 
   #taken(shard: number, unheard: Unheard): void {
@@ -317,12 +317,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** The number of records that wait on this node's disk until the servers accept them. */
-  get recordsKept(): number {
+  get recordsSpooled(): number {
     return this.#spool?.records ?? 0
   }
 
-  /** For each of these shards that has kept records, the last acknowledged one. */
-  async newestKept(shards: readonly number[]): Promise<KeptId[]> {
+  /** For each of these shards that has spooled records, the last acknowledged one. */
+  async newestSpooled(shards: readonly number[]): Promise<SpooledId[]> {
     const ids = await Promise.all(shards.map(async (shard) => (await this.#spool?.newest(shard)) ?? null))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
@@ -340,24 +340,24 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** The first record of a shard that this node still needs; undefined: not known yet. */
   needed(shard: number): number | undefined {
     const needed = this.#needed.get(shard)
-    return needed === undefined || !this.#isSending ? needed : Math.min(needed, this.#kept.get(shard) ?? 0)
+    return needed === undefined || !this.#isSending ? needed : Math.min(needed, this.#retained.get(shard) ?? 0)
   }
 
   forget(shard: number): void {
     this.#needed.delete(shard)
-    this.#kept.delete(shard)
+    this.#retained.delete(shard)
     this.#received?.forget(shard)
   }
 
   /** Says whether remote write reads the log, too. */
   sendAlong(isSending: boolean): void {
     this.#isSending = isSending
-    if (!isSending) this.#kept.clear()
+    if (!isSending) this.#retained.clear()
   }
 
   /** Remote write needs a shard from here on. */
   keepFrom(shard: number, offset: number): void {
-    this.#kept.set(shard, offset)
+    this.#retained.set(shard, offset)
   }
 
   /** Gives the records that this node's replica of a shard receives to a second reader, too. Returns a function that unsubscribes. */

@@ -26,7 +26,7 @@ export type PeerAnswersDependencies = Readonly<{
   baseOf: (shard: number, before: number) => Base | null
   sentOf: (shard: number) => Uint8Array | null
   /** Records that wait on this node's disk for the NATS servers. */
-  recordsKept: () => number
+  recordsSpooled: () => number
   /** Fetches blocks that another node had before it joined the hive. */
   bring: (files: readonly CopiedFile[], from: number) => Promise<void>
 }>
@@ -108,8 +108,8 @@ export class PeerAnswers {
 
   /** Writes all samples of some shards in a window as blocks. */
   window({ shards, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
-    const { own, disk, recordsKept } = this.#deps
-    if (recordsKept() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsKept()} records of this node wait for the NATS servers`)
+    const { own, disk, recordsSpooled } = this.#deps
+    if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
     return this.#newTransfer(async (directory) => {
       if (shards.length === 0) return []
       const about = { shards, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }

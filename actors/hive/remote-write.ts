@@ -5,7 +5,7 @@ import type { Timer } from '../../src/ports/clock.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from '../remote-write/announced.ts'
-import { RemoteWrite, type KeptLog, type RemoteWriteDependencies } from '../remote-write/manager.ts'
+import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../remote-write/manager.ts'
 import { RemoteWriteMetrics } from '../remote-write/metrics.ts'
 import { PlacesFile, type PlacesKeeper } from '../remote-write/places-file.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
@@ -134,7 +134,7 @@ function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOption
 }
 
 const nothing = async function* (): AsyncGenerator<never> {}
-const noLog: KeptLog = {
+const noLog: RetainedLog = {
   endsAtOpen: [], bytes: 0, segment: 0, pollMs: Infinity,
   read: nothing, end: () => 0, first: () => 1, keepFrom: () => Promise.resolve(),
 } // prettier-ignore

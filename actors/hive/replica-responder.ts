@@ -1,6 +1,6 @@
 // Answers requests of this and other nodes from this node's replicas of shards, when these have applied all earlier records.
 import { encodeTable } from '../../protocols/bus/cluster-table.ts'
-import type { KeptId, PeerView } from '../../protocols/bus/peer-message.ts'
+import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -51,8 +51,8 @@ export class ReplicaResponder implements OwnReplicas {
     )
   }
 
-  lacks(kept: readonly KeptId[]): Promise<number[]> {
-    return showEarly(this.#deps.workers, { kind: 'early', records: [], after: kept })
+  lacks(spooled: readonly SpooledId[]): Promise<number[]> {
+    return showEarly(this.#deps.workers, { kind: 'early', records: [], after: spooled })
   }
 
   written(shard: number): number {
@@ -100,7 +100,7 @@ export class ReplicaResponder implements OwnReplicas {
   async look(shards: readonly number[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isCutOff } = membership
-    const kept = await hiveLog.newestKept(shards)
+    const spooled = await hiveLog.newestSpooled(shards)
     const looks = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
@@ -124,7 +124,7 @@ export class ReplicaResponder implements OwnReplicas {
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
       completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
-      kept,
+      kept: spooled,
       heardMs: clock.nowMs() - this.quietMs,
       table: table.revision > revision ? encodeTable(table) : null,
     }

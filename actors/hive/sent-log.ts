@@ -2,7 +2,7 @@
 // use the NATS servers; one with a backlog reads from them.
 import type { LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
-import type { KeptLog } from '../remote-write/manager.ts'
+import type { RetainedLog } from '../remote-write/manager.ts'
 import type { HiveLog } from './hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
 
@@ -23,7 +23,7 @@ export type SentLogDependencies = Readonly<{
 }>
 
 /** Remote write knows the shard as number 0. */
-export class SentLog implements KeptLog {
+export class SentLog implements RetainedLog {
   readonly endsAtOpen = [Infinity]
   readonly segment = 0
   readonly isShared = true

@@ -2,23 +2,23 @@
 // because an answer was lost or the node has restarted; their shard drops the duplicates. A record is kept until a replica has applied it, because the servers
 // may lose records that they have accepted.
 //
-//   kept log   │ applied │ taken by the servers │ to be sent │
+//   spool   │ applied │ taken by the servers │ to be sent │
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { markKept } from '../../protocols/bus/write-batch.ts'
+import { markSpooled } from '../../protocols/bus/write-batch.ts'
 import type { RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
 
 export type SpoolDependencies = Readonly<{
-  /** The kept log, on this node's disk. */
+  /** The spool, on this node's disk. */
   log: Log
-  /** Size of the kept log on disk. */
+  /** Size of the spool on disk. */
   bytes: () => number
   bytesMax: number
   shards: number
   send: Log['append']
-  /** Shows the kept records of a shard to queries before the servers deliver them. `keep` waits for this. */
+  /** Shows the spooled records of a shard to queries before the servers deliver them. `keep` waits for this. */
   show: (shard: number) => Promise<void>
   clock: Clock
   logger: Logger
@@ -26,21 +26,21 @@ export type SpoolDependencies = Readonly<{
 
 const retryMs = 500
 const tellAfterMs = 10_000
-/** How late kept samples may reach their shard. When the servers are away for longer, samples are lost. */
+/** How late spooled samples may reach their shard. When the servers are away for longer, samples are lost. */
 const lateWindowMs = 7 * 86_400_000
 
-/** One shard's place in the kept log. */
+/** One shard's place in the spool. */
 type Place = {
   /** The last record that the servers have taken, and the last one that a replica has applied. */
   sent: number
   applied: number
-  /** Number of records that are being written to the kept log, to be sent later. */
+  /** Number of records that are being written to the spool, to be sent later. */
   coming: number
   /** Records from `applied` to `sent`, with the offsets that the servers gave them. */
-  taken: { kept: number; offset: number }[]
+  taken: { spoolOffset: number; offset: number }[]
   /** Grows when everything is to be sent once more. */
   turn: number
-  /** The last record whose writer was told that it is kept. */
+  /** The last record whose writer was told that it is spooled. */
   newest: Promise<RecordId | null>
 }
 
@@ -74,7 +74,7 @@ export class Spool {
     for (let shard = 0; shard < shards; shard++) if (this.#waits(shard)) this.#begin(shard)
   }
 
-  /** Whether kept records of a shard are still to be sent: newer ones must follow them. */
+  /** Whether spooled records of a shard are still to be sent: newer ones must follow them. */
   holds(shard: number): boolean {
     return this.#places[shard]!.coming > 0 || this.#waits(shard)
   }
@@ -83,7 +83,7 @@ export class Spool {
     return this.#places[shard]!.sent < this.#deps.log.end(shard)
   }
 
-  /** Whether replicas have applied all that was kept of a shard. */
+  /** Whether replicas have applied all that was spooled of a shard. */
   isSettled(shard: number): boolean {
     return this.#places[shard]!.applied === this.#deps.log.end(shard)
   }
@@ -92,12 +92,12 @@ export class Spool {
     return !this.#places.some((_, shard) => this.#waits(shard))
   }
 
-  /** How many kept records are still to be sent. */
+  /** How many spooled records are still to be sent. */
   get records(): number {
     return this.#places.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
   }
 
-  /** @param taken offset of a record that the servers have taken: it is kept in case they lose it. */
+  /** @param taken offset of a record that the servers have taken: it is spooled in case they lose it. */
   async keep(
     shard: number,
     record: Uint8Array,
@@ -107,7 +107,7 @@ export class Spool {
     const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `the servers of the hive are away, and ${bytes()} bytes wait for them` }
     // other nodes continue to write, so the samples of this record will arrive late
-    markKept(record, lateWindowMs)
+    markSpooled(record, lateWindowMs)
     const place = this.#places[shard]!
     const { turn } = place
     if (taken === null) place.coming++
@@ -116,7 +116,7 @@ export class Spool {
     if (outcome.kind !== 'ok') return outcome
     if (taken !== null && place.turn === turn && place.sent === outcome.offset - 1) {
       place.sent = outcome.offset
-      place.taken.push({ kept: outcome.offset, offset: taken })
+      place.taken.push({ spoolOffset: outcome.offset, offset: taken })
     } else {
       this.#tellLater()
       this.#begin(shard)
@@ -131,7 +131,7 @@ export class Spool {
     return this.isSettled(shard) ? null : this.#places[shard]!.newest
   }
 
-  /** The records after an offset of the kept log that no replica has applied. */
+  /** The records after an offset of the spool that no replica has applied. */
   unapplied(shard: number, after: number): AsyncIterable<LogRecord> {
     return this.#deps.log.read(shard, Math.max(after, this.#places[shard]!.applied) + 1)
   }
@@ -142,7 +142,7 @@ export class Spool {
     const { taken } = place
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
-    place.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.kept
+    place.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
     this.#deps.log.trim(shard, place.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
   }
 
@@ -201,7 +201,7 @@ export class Spool {
         // the log was replaced in the meantime: all stored records are sent again
         if (place.turn !== turn) break
         place.sent = offset
-        place.taken.push({ kept: offset, offset: taken! })
+        place.taken.push({ spoolOffset: offset, offset: taken! })
       }
     }
   }

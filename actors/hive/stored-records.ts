@@ -22,7 +22,7 @@ export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples after a record. */
   since: (offset: number) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
-  /** Which series the refs stood for when the log before `begin` was lost: records that writers have kept still use these refs. */
+  /** Which series the refs stood for when the log before `begin` was lost: records that writers have spooled still use these refs. */
   base: (begin: number) => Base | null
   /** Older samples are dropped, as in a log. */
   ageMsMax: number

@@ -32,7 +32,7 @@ import { withExternalLabels } from './external-labels.ts'
 import { sendingClient } from './signed-client.ts'
 
 /** A log that keeps all records that its readers need. */
-export interface KeptLog extends SendableLog {
+export interface RetainedLog extends SendableLog {
   /** The last record of every shard when the program started, after which no older ref is valid. Infinity if other nodes write to the log too. */
   readonly endsAtOpen: readonly number[]
   readonly bytes: number
@@ -49,7 +49,7 @@ export interface KeptLog extends SendableLog {
 }
 
 export type RemoteWriteDependencies = Readonly<{
-  log: KeptLog
+  log: RetainedLog
   /** Returns the series that the refs of a shard stand for. */
   announced: (shard: number) => Promise<Base>
   /** The metadata of all scraped metrics, with one entry for each. */

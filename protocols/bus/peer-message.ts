@@ -60,8 +60,8 @@ export type PeerView = Readonly<{
   isForgotten?: readonly boolean[]
   /** For each shard: the wall time until which the node's replica has all records; 0 if unknown. Missing in answers of older versions. */
   completeMs?: readonly number[]
-  /** The newest record that the node keeps for each shard, where replicas have yet to apply it. Missing in answers of older versions. */
-  kept?: readonly KeptId[]
+  /** The newest record that the node spools for each shard, where replicas have yet to apply it. Missing in answers of older versions. */
+  kept?: readonly SpooledId[]
   /** When the servers last answered this node, which older versions take for `completeMs`. */
   heardMs?: number
   /** The members with which the node has contact, if its servers have no table of the hive. */
@@ -70,17 +70,17 @@ export type PeerView = Readonly<{
   table: Uint8Array | null
 }>
 
-/** Names a record that its writer keeps while the log is away. */
-export type KeptId = Readonly<{ shard: number; publisher: number; sequence: number }>
+/** Names a record that its writer spools while the log is away. */
+export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: number }>
 
 /**
- * Has kept records shown to queries. A replica takes none if it lacks one of the records that `after` names; the answer lists these shards.
+ * Has spooled records shown to queries. A replica takes none if it lacks one of the records that `after` names; the answer lists these shards.
  * Older versions send no `after`, and answer null.
  */
 export type EarlyRequest = Readonly<{
   kind: 'early'
   records: readonly Readonly<{ shard: number; record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }> }>[]
-  after?: readonly KeptId[]
+  after?: readonly SpooledId[]
 }>
 
 /** For the bucket: has all samples of some shards in [startMs, endMs) written as blocks, which are then fetched like the files of a replica. */

@@ -32,7 +32,7 @@ const timesArePlain = 1
 const refsArePlain = 2
 const cutsStaleSeries = 4
 const announcementsAreDated = 8
-const isKept = 16
+const isSpooled = 16
 const checksClock = 32
 /** Sizes in msgpack, which repeats the names of all fields: of a histogram without its lists, of a span, and of any other item without its texts. */
 const histogramBytes = 280
@@ -59,17 +59,17 @@ export class BatchColumns {
 const packing = new ByteWriter(4096)
 
 /** Marks a record that waits on its writer's disk, and increases its out-of-order window, because its samples arrive late. */
-export function markKept(record: Uint8Array, windowMs: number): void {
+export function markSpooled(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic) return
-  view.setUint32(4, view.getUint32(4, true) | isKept, true)
+  view.setUint32(4, view.getUint32(4, true) | isSpooled, true)
   view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
 }
 
 /** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
-export function wasKept(record: Uint8Array): boolean {
+export function wasSpooled(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & isKept) !== 0
+  return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & isSpooled) !== 0
 }
 
 /** Asks the shard to compare its newest sample with the record's time, and to rewind if it is far ahead. Versions without rewinding ignore the flag. */
@@ -82,7 +82,9 @@ export function markClockCheck(record: Uint8Array): void {
 export function isClockCheck(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   return (
-    record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & (checksClock | isKept)) === checksClock
+    record.length >= headerBytes &&
+    view.getUint32(0, true) === magic &&
+    (view.getUint32(4, true) & (checksClock | isSpooled)) === checksClock
   )
 }
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { countsLength } from '../../actors/storage-shard/shared/counts.ts'
 import { Shard } from '../../actors/storage-shard/worker/shard.ts'
-import { markClockCheck, markKept, WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
+import { markClockCheck, markSpooled, WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
@@ -145,7 +145,7 @@ it('pauses retention and copies while the clock is ahead, and resumes if the new
 it.each([
   ['of a release, which has no clock check', () => {}, 0],
   ['with a clock check', markClockCheck, 1],
-  ['with a clock check that was spooled', (record) => (markClockCheck(record), markKept(record, 0)), 0],
+  ['with a clock check that was spooled', (record) => (markClockCheck(record), markSpooled(record, 0)), 0],
 ])('replays a record %s in the same way', (_, mark, appended) => {
   const head = new Head(new ChunkStore(simulatedDisk(seededRng(1)), () => '', Infinity), smallWorld)
   const shard = new Shard(0, head, new ExemplarRing(0), silentLogger)

@@ -1,4 +1,4 @@
-// A second fault while the NATS servers are away. A replica that has missed kept records gets them later, and says so until then. The work of a dead node goes on.
+// A second fault while the NATS servers are away. A replica that has missed spooled records gets them later, and says so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
@@ -18,7 +18,7 @@ const troubles = {
   'cannot be reached': [(world, name) => apart(world, name, true), (world, name) => apart(world, name, false)],
 }
 
-it.each(Object.keys(troubles))('no answer lacks a kept sample silently after each node %s', { timeout: 120_000 }, async (trouble) => {
+it.each(Object.keys(troubles))('no answer lacks a spooled sample silently after each node %s', { timeout: 120_000 }, async (trouble) => {
   const { world, workload } = await runningHive(7, names, 2_400_000)
   await world.clock.advance(20_000)
   world.nats.away(true)

@@ -23,9 +23,9 @@ import { counted } from '../shared/counts.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import { decodeWriteBatch, markClockCheck, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 
-/** A log, or a wrapper that keeps records while the log is away. `kept`: the record is durable, and is appended to the log later. */
+/** A log, or a wrapper that spools records while the log is away. `spooled`: the record is durable, and is appended to the log later. */
 export interface RecordLog {
-  append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'kept' }>>
+  append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'spooled' }>>
 }
 
 export type AppenderOptions = Readonly<{
@@ -56,8 +56,8 @@ export type AppenderOptions = Readonly<{
   storesStartTimes?: boolean
 }>
 
-/** Pause after a kept record. Kept records go to the log one by one later, so few full ones are better than many small ones. */
-const keptPauseMs = 250
+/** Pause after a spooled record. Spooled records go to the log one by one later, so few full ones are better than many small ones. */
+const spooledPauseMs = 250
 const sealBytesMax = limits.batchBytes * 4
 /** The number of samples after which the size of the record is looked at again. */
 const runMax = 4096
@@ -339,7 +339,7 @@ export class LogAppender implements Appender {
 
   /**
    * A log that begins at `first` has replaced the lost log of a shard. Records of the lost one are not reported as applied, so their callers wait no longer:
-   * the records are kept, and sent again.
+   * the records are spooled, and sent again.
    */
   replaced(shard: number, first: number): void {
     const { waiting } = this.#outboxes[shard]!
@@ -404,11 +404,11 @@ export class LogAppender implements Appender {
         this.bytesAppended += size
         giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs())
         this.#durable(outbox, result.offset, record, size)
-      } else if (result.kind === 'kept') {
+      } else if (result.kind === 'spooled') {
         this.#outstandingBytes -= size
         giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs())
         leave(record.parts)
-        if (outbox.queue.length === 0) await this.#options.clock.sleep(keptPauseMs)
+        if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
       } else {
         this.#outstandingBytes -= size
         this.#failed(outbox, record, result)
@@ -421,7 +421,7 @@ export class LogAppender implements Appender {
 
   #durable(outbox: ShardOutbox, offset: number, record: Sealed, size: number): void {
     outbox.durable = offset
-    // no append waits for earlier records that were kept, so acks that they were applied are dropped
+    // no append waits for earlier records that were spooled, so acks that they were applied are dropped
     for (const earlier of outbox.early.keys()) if (earlier < offset) outbox.early.delete(earlier)
     const waiter: RecordWaiter = { parts: record.parts, floats: record.floats, size, sinceMs: this.#options.clock.monotonicMs() }
     const early = outbox.early.get(offset)

@@ -20,7 +20,7 @@ export class Gaps {
   readonly #from = new Map<number, number>()
   readonly #logLost = new Set<number>()
   readonly #forgotten = new Set<number>()
-  readonly #kept = new Set<number>()
+  readonly #spooled = new Set<number>()
 
   constructor({ startMs, needsWholeRange = false }: GapsOptions) {
     this.startMs = startMs
@@ -52,12 +52,12 @@ export class Gaps {
   }
 
   /** The replica has yet to receive records that wait on the disks of their writers. */
-  lacksKept(shard: number): void {
-    this.#kept.add(shard)
+  lacksSpooled(shard: number): void {
+    this.#spooled.add(shard)
   }
 
   get isEmpty(): boolean {
-    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#kept.size === 0
+    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#spooled.size === 0
   }
 
   /** What is missing, a sentence for each reason. */
@@ -83,8 +83,10 @@ export class Gaps {
       texts.push(
         `partial response: in ${share(this.#forgotten.size)}, the last samples before a crash may be missing, because the NATS servers have not answered since`,
       )
-    if (this.#kept.size > 0)
-      texts.push(`partial response: in ${share(this.#kept.size)}, samples are missing that wait on the disk of a node for the NATS servers`)
+    if (this.#spooled.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
+      )
     return texts
   }
 }

@@ -1,4 +1,4 @@
-// Records that their writers have kept because the log is away: queries see them until the log delivers them. They go into a temporary head, so that the
+// Records that their writers have spooled because the log is away: queries see them until the log delivers them. They go into a temporary head, so that the
 // shard's own head stays the same on every node; queries merge series and samples that are in both (merged-source.ts).
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { growTo } from '../../../src/base/grow-column.ts'

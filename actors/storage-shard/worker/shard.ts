@@ -18,7 +18,7 @@ import { readInOrder } from '../../../src/tsdb/head/read.ts'
 import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
 import { selectSeries } from '../../../src/tsdb/head/select.ts'
 import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
-import { BatchColumns, decodeWriteBatch, isClockCheck, wasKept } from '../../../protocols/bus/write-batch.ts'
+import { BatchColumns, decodeWriteBatch, isClockCheck, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { counted, countsLength } from '../shared/counts.ts'
@@ -136,7 +136,7 @@ export class Shard {
     }
     if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
     this.#oldestMs = Infinity
-    if (this.lacksUntilMs === Infinity && !wasKept(bytes)) this.lacksUntilMs = batch.appendedMs
+    if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
     // one bound for the whole record: when a sender catches up, its newest samples of one series must not make its samples of the next one too old
     const aheadMs = this.maxTime - batch.appendedMs

@@ -12,7 +12,7 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
 
 /**
  * @param replicas asks all nodes for their replicas.
- * @param recordsKept the number of records that wait on this node for the NATS servers.
+ * @param recordsSpooled the number of records that wait on this node for the NATS servers.
  * @param unsettled descriptions of what this node still has to do for its own replicas.
  * @param natsFull see ClusterStatus.
  */
@@ -20,7 +20,7 @@ export function clusterBackend(
   hive: string,
   membership: NodeMembership,
   replicas: ClusterBackend['copies'],
-  recordsKept: () => number = () => 0,
+  recordsSpooled: () => number = () => 0,
   unsettled: () => readonly string[] = () => [],
   natsFull: () => string | null = () => null,
 ): ClusterBackend {
@@ -33,7 +33,7 @@ export function clusterBackend(
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
   }
   return {
-    status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsKept(), natsFull: natsFull() }),
+    status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsSpooled(), natsFull: natsFull() }),
     copies: replicas,
     drain: async (node) => membership.drain(find(node).number),
     restore: async (node) => membership.restore(find(node).number),

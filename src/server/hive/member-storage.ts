@@ -72,7 +72,7 @@ export type MemberStorageDependencies = Readonly<{
 
 const copyBytesPerSecond = 50_000_000
 /** The limit for records that wait on disk for the NATS servers. */
-const keptBytesMax = 16 * 2 ** 30
+const spoolBytesMax = 16 * 2 ** 30
 const lookDeadlineMs = 3_000
 /** A node that has been silent for longer has missed a heartbeat. Nodes send one per second. */
 const heartbeatDueMs = 1_100
@@ -166,12 +166,12 @@ export class MemberStorage implements HivePart {
         await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
       }),
     )
-    const kept = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
+    const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
     this.#received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
     this.#spool = new Spool({
-      log: kept,
-      bytes: () => kept.size().bytes,
-      bytesMax: keptBytesMax,
+      log: spoolLog,
+      bytes: () => spoolLog.size().bytes,
+      bytesMax: spoolBytesMax,
       shards: membership.table.rows.length,
       send: (shard, record, id) => this.#log.send(shard, record, id),
       show: (shard) => this.#early?.send(shard) ?? Promise.resolve(),
@@ -313,8 +313,8 @@ export class MemberStorage implements HivePart {
       await onPlaced()
     }
     const obey: PeerAnswersDependencies['obey'] = (order) => this.obey(order)
-    const recordsKept = (): number => this.recordsKept
-    const answers = new PeerAnswers({ ...this.#deps, workers, replicas, own, obey, recordsKept, baseOf, sentOf, bring })
+    const recordsSpooled = (): number => this.recordsSpooled
+    const answers = new PeerAnswers({ ...this.#deps, workers, replicas, own, obey, recordsSpooled, baseOf, sentOf, bring })
     this.#answers = answers
     this.#brought = new BroughtBlocks({ ...this.#deps, peers, give: (...given) => answers.give(...given), onPlaced })
     const needs = (): [number, number][] =>
@@ -332,8 +332,8 @@ export class MemberStorage implements HivePart {
     return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, ask }))
   }
 
-  get recordsKept(): number {
-    return this.#log.recordsKept
+  get recordsSpooled(): number {
+    return this.#log.recordsSpooled
   }
 
   get isLogSilent(): boolean {
@@ -346,7 +346,7 @@ export class MemberStorage implements HivePart {
         name: 'promhive_cluster_records_kept',
         help: 'Records that wait on this node’s disk because the NATS servers do not accept them.',
         kind: 'gauge',
-        samples: [{ suffix: '', labels: [], value: this.recordsKept }],
+        samples: [{ suffix: '', labels: [], value: this.recordsSpooled }],
       },
     ]
   }
@@ -430,7 +430,7 @@ export class MemberStorage implements HivePart {
       ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
       ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),
       ...(outdated === 0 ? [] : [`${outdated} copies of this node give the new logs what only they have`]),
-      ...(this.recordsKept === 0 ? [] : [`${this.recordsKept} records wait on this node’s disk for the NATS servers`]),
+      ...(this.recordsSpooled === 0 ? [] : [`${this.recordsSpooled} records wait on this node’s disk for the NATS servers`]),
     ]
   }
 

@@ -398,7 +398,7 @@ export class Server {
               this.#settings.flags['cluster.hive'],
               member.hive.membership,
               () => ask(questions.shardReplicas, null),
-              () => member.storage.recordsKept,
+              () => member.storage.recordsSpooled,
               () => member.storage.unsettled(),
               () => member.hive.natsFull(),
             ),

@@ -72,7 +72,8 @@ export async function judge(
   const { nodes } = world
   if (nodes.length === 0) return problems
   judgeTable(nodes, tell)
-  for (const { name, member } of nodes) if (member.recordsKept > 0) tell(`${member.recordsKept} records still wait on the disk of ${name}`)
+  for (const { name, member } of nodes)
+    if (member.recordsSpooled > 0) tell(`${member.recordsSpooled} records still wait on the disk of ${name}`)
   const endMs = world.clock.nowMs() - settledMs
   const answers: string[] = []
   let series: readonly SeriesColumns[] = []

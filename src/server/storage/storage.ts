@@ -17,7 +17,7 @@ import { StorageWorkers, type ReadableLog, type ReplayProgress, type WorkersOpti
 import { publisherEpochs } from '../../../actors/storage-shard/shared/publishers.ts'
 import { setAsideNames } from '../../../actors/storage-shard/shared/shard-files.ts'
 import type { HivePart } from './hive-part.ts'
-import { KeptLog } from './kept-log.ts'
+import { RetainedLog } from './retained-log.ts'
 import { openLayout, writeLayout, type Layout } from './layout.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from './earlier-deletions.ts'
@@ -51,7 +51,7 @@ export interface Storage {
   readonly logFiles: LogFiles
   readonly logMetrics: LogMetrics
   /** The log for readers other than the shards; null in a hive. */
-  readonly log: KeptLog | null
+  readonly log: RetainedLog | null
   /** Null outside a hive. */
   readonly hive: HivePart | null
   readonly workers: StorageWorkers
@@ -130,8 +130,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     recovered.catch(() => {}) // prevents an unhandled rejection if opening the log fails; otherwise awaited below
     const embedded = await ownLog
     const log = embedded ?? (await hive!.openLog())
-    const kept = embedded === null ? null : new KeptLog(embedded, layout.shards, options.holdLog ?? false)
-    opening.resolve(kept ?? log)
+    const retained = embedded === null ? null : new RetainedLog(embedded, layout.shards, options.holdLog ?? false)
+    opening.resolve(retained ?? log)
     deps.onRecovering?.()
     await recovered
     const opened = (appender = newAppender(options, deps, log, workers, layout.shards))
@@ -142,7 +142,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     return {
       logFiles,
       logMetrics,
-      log: kept,
+      log: retained,
       hive: hive ?? null,
       workers,
       holders: hive?.opened(workers, opened, cleanStart) ?? workers,

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
 import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
-import { markKept, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { markSpooled, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -43,7 +43,7 @@ it('a copy that begins in the middle of the log lacks samples until its first re
   const chunks = new ChunkStore(simulatedDisk(seededRng(1)), () => '/chunks', 1 << 20)
   const shard = new Shard(0, new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 100_000 }), new ExemplarRing(0), silentLogger)
   const [kept, fresh] = [1_000, 60_000].map((appendedMs) => new WriteBatchBuilder().encode(appendedMs))
-  markKept(kept, 3_600_000)
+  markSpooled(kept, 3_600_000)
   shard.skip(10)
   shard.apply(11, 5, 1, kept, new Float64Array(countsLength), [])
   expect(shard.lacksUntilMs).toBe(Infinity)

@@ -69,6 +69,6 @@ it.each([
   await clock.advance(fullMs === 0 ? 100 : 600)
   const newer = write(3)
   await clock.advance(5_000)
-  expect((await newer).kind).toBe(fullMs === 0 ? 'kept' : 'ok')
+  expect((await newer).kind).toBe(fullMs === 0 ? 'spooled' : 'ok')
   expect(taken).toEqual([1, 2, 3])
 })

@@ -1,4 +1,4 @@
-// A record whose answer is overdue is kept, and acknowledged. The first copy of it may still arrive, after newer samples of others: then its samples are
+// A record whose answer is overdue is spooled, and acknowledged. The first copy of it may still arrive, after newer samples of others: then its samples are
 // late, and are taken from the copy that was spooled.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
@@ -18,7 +18,7 @@ import { countsLength } from '../../../../actors/storage-shard/shared/counts.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 import { Shard } from '../../../../actors/storage-shard/worker/shard.ts'
 
-it('has the samples of a record that was sent, kept and came late', async () => {
+it('has the samples of a record that was sent, spooled and came late', async () => {
   const startMs = 1.7e12
   const clock = simulatedClock(startMs)
   const disk = simulatedDisk(seededRng(1))
@@ -56,7 +56,7 @@ it('has the samples of a record that was sent, kept and came late', async () => 
 
   const outcome = hiveLog.append(0, record(startMs), { publisher: publisherEpochs, sequence: 1 })
   await clock.advance(3_000)
-  expect(await outcome).toEqual({ kind: 'kept' })
+  expect(await outcome).toEqual({ kind: 'spooled' })
   // another node writes on, then the link is mended
   apply({ publisher: 2 * publisherEpochs, sequence: 1 }, record(startMs + 1_000))
   apply(...onItsWay[0])

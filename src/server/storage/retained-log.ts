@@ -2,13 +2,13 @@
 import type { EmbeddedLog } from '../../../cluster/embedded/log.ts'
 import type { ReadableLog } from '../../../actors/storage-shard/main/workers.ts'
 
-export class KeptLog implements ReadableLog {
+export class RetainedLog implements ReadableLog {
   readonly #log: EmbeddedLog
   readonly #shards: number
   /** The end of each shard's log at the start. Later records announce their series again. */
   readonly endsAtOpen: readonly number[]
   readonly #wanted: number[]
-  readonly #kept: number[]
+  readonly #retained: number[]
 
   /** @param isHeld nothing is trimmed before the first call of `keepFrom`, because other readers open later than the shards. */
   constructor(log: EmbeddedLog, shards: number, isHeld: boolean) {
@@ -16,7 +16,7 @@ export class KeptLog implements ReadableLog {
     this.#shards = shards
     this.endsAtOpen = Array.from({ length: shards }, (_, shard) => log.end(shard))
     this.#wanted = this.endsAtOpen.map(() => 0)
-    this.#kept = this.endsAtOpen.map(() => (isHeld ? 0 : Infinity))
+    this.#retained = this.endsAtOpen.map(() => (isHeld ? 0 : Infinity))
   }
 
   /** Size on the disk. */
@@ -29,7 +29,7 @@ export class KeptLog implements ReadableLog {
 
   /** Keeps the records of a shard from `offset` on; Infinity: none have to be kept. */
   async keepFrom(shard: number, offset: number): Promise<void> {
-    this.#kept[shard] = offset
+    this.#retained[shard] = offset
     await this.#trim(shard)
   }
 
@@ -39,7 +39,7 @@ export class KeptLog implements ReadableLog {
   }
 
   async #trim(shard: number): Promise<void> {
-    const before = Math.min(this.#wanted[shard]!, this.#kept[shard]!)
+    const before = Math.min(this.#wanted[shard]!, this.#retained[shard]!)
     if (shard < this.#shards && before > this.#log.first(shard)) await this.#log.trim(shard, before)
   }
 
