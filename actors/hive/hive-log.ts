@@ -9,7 +9,7 @@ import { appendAll } from '../../src/base/append-all.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { isRepeatable } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/main/appender.ts'
-import type { EarlyRecord } from '../storage-shard/shared/operations.ts'
+import type { HintedRecord } from '../storage-shard/shared/operations.ts'
 import { ConfirmedEnds } from './confirmed-ends.ts'
 import type { ReceivedRecords } from './received-records.ts'
 import type { Spool } from './spool.ts'
@@ -27,7 +27,7 @@ export const quietMsMax = 3_000
 const freshMs = 10_000
 
 /** A record that this node can send again. `offset` is Infinity if the servers have lost it. */
-type Unheard = Readonly<{ offset: number; record: EarlyRecord; sentMs: number }>
+type Unheard = Readonly<{ offset: number; record: HintedRecord; sentMs: number }>
 
 /** This node's writer, which can repeat its announcements of series. */
 export interface Announcer {

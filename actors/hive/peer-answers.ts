@@ -8,7 +8,7 @@ import type { AdminOrder, CopiedFile, PeerRequest, FileTransfer, WindowRequest }
 import type { Base } from '../remote-write/announced.ts'
 import { operations, type Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
-import { showEarly } from './early-sender.ts'
+import { showHinted } from './hint-sender.ts'
 import { filesBelow } from './replica-fetcher.ts'
 import type { OwnReplicas } from './hive-holders.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
@@ -71,7 +71,7 @@ export class PeerAnswers {
         return this.#deps.own.ask(operation, request.question, request, gone)
       }
       case 'early':
-        return showEarly(this.#deps.workers, request)
+        return showHinted(this.#deps.workers, request)
       case 'cleanTombstones':
       case 'snapshot':
         await this.#deps.obey(request)

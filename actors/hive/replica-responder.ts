@@ -8,7 +8,7 @@ import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
-import { showEarly } from './early-sender.ts'
+import { showHinted } from './hint-sender.ts'
 import { settledMs, type Asked, type OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
@@ -52,7 +52,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
-    return showEarly(this.#deps.workers, { kind: 'early', records: [], after: spooled })
+    return showHinted(this.#deps.workers, { kind: 'early', records: [], after: spooled })
   }
 
   written(shard: number): number {

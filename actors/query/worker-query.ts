@@ -59,7 +59,7 @@ type Coordinated = {
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryDrop'
 
-export function queryRequests({ head, blocks, early, pages, setup, shards: own }: WorkerState): Handlers<QueryOperation> {
+export function queryRequests({ head, blocks, hinted, pages, setup, shards: own }: WorkerState): Handlers<QueryOperation> {
   const coordinated = new Map<number, Coordinated>()
   let nextId = 1
   const sourceOf = (
@@ -68,7 +68,7 @@ export function queryRequests({ head, blocks, early, pages, setup, shards: own }
     more: readonly SeriesPart[] = [],
     fromMs?: number,
   ): ReturnType<typeof mergedSource> =>
-    mergedSource(head, () => [...more, ...blocks.parts(shards), ...early.parts(shards)], {
+    mergedSource(head, () => [...more, ...blocks.parts(shards), ...hinted.parts(shards)], {
       view,
       shards,
       ...(fromMs !== undefined && { fromMs }),

@@ -23,7 +23,7 @@ export type PeerRequest =
       /** A partial replica may answer, because no node with an in-sync one does. */
       isPartial?: boolean
     }>
-  | EarlyRequest
+  | HintRequest
   /** An administrator's order to the whole hive, of which each node does its part. */
   | AdminOrder
   /** Makes a snapshot of a shard's files that does not change while it is fetched. */
@@ -77,7 +77,7 @@ export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: n
  * Has spooled records shown to queries. A replica takes none if it lacks one of the records that `after` names; the answer lists these shards.
  * Older versions send no `after`, and answer null.
  */
-export type EarlyRequest = Readonly<{
+export type HintRequest = Readonly<{
   kind: 'early'
   records: readonly Readonly<{ shard: number; record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }> }>[]
   after?: readonly SpooledId[]

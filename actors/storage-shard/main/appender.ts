@@ -422,11 +422,11 @@ export class LogAppender implements Appender {
   #durable(outbox: ShardOutbox, offset: number, record: Sealed, size: number): void {
     outbox.durable = offset
     // no append waits for earlier records that were spooled, so acks that they were applied are dropped
-    for (const earlier of outbox.early.keys()) if (earlier < offset) outbox.early.delete(earlier)
+    for (const earlier of outbox.earlyAcks.keys()) if (earlier < offset) outbox.earlyAcks.delete(earlier)
     const waiter: RecordWaiter = { parts: record.parts, floats: record.floats, size, sinceMs: this.#options.clock.monotonicMs() }
-    const early = outbox.early.get(offset)
+    const early = outbox.earlyAcks.get(offset)
     if (early !== undefined) {
-      outbox.early.delete(offset)
+      outbox.earlyAcks.delete(offset)
       if (offset <= outbox.partialUntil) this.#doubt(waiter)
       this.#finish(waiter, early)
       return
@@ -476,7 +476,7 @@ export class LogAppender implements Appender {
     }
     const waiter = outbox.waiting.get(offset)
     if (waiter === undefined) {
-      if (offset > outbox.durable && outbox.sending) outbox.early.set(offset, refusals)
+      if (offset > outbox.durable && outbox.sending) outbox.earlyAcks.set(offset, refusals)
       return
     }
     outbox.waiting.delete(offset)

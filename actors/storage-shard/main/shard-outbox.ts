@@ -36,7 +36,7 @@ export interface ShardOutbox {
   /** Offset of the newest record that the log has confirmed. */
   durable: number
   /** By offset: refusals of records that were applied before the log confirmed them. */
-  readonly early: Map<number, Uint32Array | null>
+  readonly earlyAcks: Map<number, Uint32Array | null>
   /** Whether an ack that a record was applied is overdue, and none has arrived since: until then, appends do not wait for these reports. */
   isSilent: boolean
   /** Offset of the newest record when all series were last to be announced again: refusals up to there need no further announcement. */
@@ -71,7 +71,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     restingRefs: [],
     waiting: new Map(),
     durable: 0,
-    early: new Map(),
+    earlyAcks: new Map(),
     isSilent: false,
     announcedAt: -1,
     partialUntil: -1,

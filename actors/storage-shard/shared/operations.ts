@@ -59,7 +59,7 @@ export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData
 export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: readonly Exemplar[] }>
 
 export type RecordId = Readonly<{ publisher: number; sequence: number }>
-export type EarlyRecord = RecordId & Readonly<{ bytes: Uint8Array }>
+export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 
 export interface Operation<Q, A> {
   readonly name: string
@@ -111,7 +111,7 @@ export const operations = {
   /** Hard links to the files of a shard and its blocks in a directory, as a start after a crash would find them. */
   linkShard: operation<Readonly<{ shard: number; directory: string }>, readonly CopiedFile[]>('linkShard'),
   /** Shows records to queries before the log delivers them. False: there is no replica, or it lacks a record that `after` names, and nothing was done. */
-  showEarly: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly EarlyRecord[] }>, boolean>('showEarly'),
+  showEarly: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>, boolean>('showEarly'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
   /** The time range of the samples after a record of a shard's log. */

@@ -9,14 +9,14 @@ import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
 import type { Answer, RequestContext, WorkerState } from './state.ts'
 
 export function* chunksOf(
-  { head, blocks, early }: WorkerState,
+  { head, blocks, hinted }: WorkerState,
   { matchers, startMs, endMs, bytesMax }: ChunksRequest,
   context: RequestContext,
 ): Steps<Answer<readonly SeriesChunks[]>> {
   const { shards } = context
   const view = head.views.open()
   try {
-    const source = mergedSource(head, () => [...blocks.parts(shards), ...early.parts(shards)], { view, shards })
+    const source = mergedSource(head, () => [...blocks.parts(shards), ...hinted.parts(shards)], { view, shards })
     const set = source.select({ matchers, startMs, endMs })
     const out: SeriesChunks[] = []
     const columns = new SampleColumns()

@@ -44,13 +44,13 @@ export function workerRequests(state: WorkerState): Handlers {
 type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
 
 function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
-  const { head, blocks, early, pages } = state
+  const { head, blocks, hinted, pages } = state
   const source = ({ shards }: RequestContext): SeriesSource =>
-    mergedSource(head, () => [...blocks.parts(shards), ...early.parts(shards)], { shards })
+    mergedSource(head, () => [...blocks.parts(shards), ...hinted.parts(shards)], { shards })
   const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
   const names = (request: SelectRequest): string[] => {
     const found = labelNames(head, compiled(request), request.startMs, request.endMs)
-    for (const one of early.heads()) {
+    for (const one of hinted.heads()) {
       for (const name of labelNames(one, compiled(request), request.startMs, request.endMs)) found.add(name)
     }
     for (const name of blocks.labelNames(compiled(request), request.startMs, request.endMs)) found.add(name)
@@ -58,7 +58,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   }
   const values = (request: SelectRequest & { name: string }): string[] => {
     const found = labelValues(head, request.name, compiled(request), request.startMs, request.endMs)
-    for (const one of early.heads()) {
+    for (const one of hinted.heads()) {
       for (const value of labelValues(one, request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
     }
     for (const value of blocks.labelValues(request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
@@ -66,7 +66,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   }
   const series = (request: SelectRequest): Labels[] => {
     let found = seriesLabels(head, compiled(request), request.startMs, request.endMs)
-    const elsewhere = early.heads().flatMap((one) => seriesLabels(one, compiled(request), request.startMs, request.endMs))
+    const elsewhere = hinted.heads().flatMap((one) => seriesLabels(one, compiled(request), request.startMs, request.endMs))
     appendAll(elsewhere, blocks.series(compiled(request), request.startMs, request.endMs))
     if (elsewhere.length > 0) found = [...new Map([...found, ...elsewhere].map((labels) => [labelsKey(labels), labels])).values()]
     return found.sort(compareLabels)
@@ -237,8 +237,8 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     },
     showEarly: ({ shard, after, records }) => {
       const main = shards.get(shard)
-      if (main === undefined || !after.every((id) => state.early.has(main, id))) return { body: false }
-      for (const record of records) state.early.apply(main, record)
+      if (main === undefined || !after.every((id) => state.hinted.has(main, id))) return { body: false }
+      for (const record of records) state.hinted.apply(main, record)
       return { body: true }
     },
     linkShard: ({ shard, directory }) => ({

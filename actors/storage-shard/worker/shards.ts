@@ -6,7 +6,7 @@ import type { Disk } from '../../../src/ports/disk.ts'
 import type { ActorRuntime } from '../../runtime/runtime.ts'
 import type { ActorHandle } from '../../runtime/supervised.ts'
 import type { BlockDeletions } from './block-deletions.ts'
-import type { EarlyRecords } from './early-records.ts'
+import type { HintedRecords } from './hinted-records.ts'
 import type { HeadCuts } from './head-cuts.ts'
 import { storageShard } from './machine.ts'
 import { countsLength } from '../shared/counts.ts'
@@ -30,7 +30,7 @@ export type WorkerShardsDependencies = Readonly<{
   deletions: BlockDeletions
   snapshots: WorkerSnapshots
   schedule: SnapshotSchedule
-  early: EarlyRecords
+  hinted: HintedRecords
   /** How late samples are, in seconds. */
   late: HistogramMetric
   log: Logger
@@ -155,7 +155,7 @@ export class WorkerShards {
   }
 
   #abandon(id: number, keepsBlocks: boolean): void {
-    const { shards, setup, disk, blocks, cuts, deletions, schedule, early, send } = this.#deps
+    const { shards, setup, disk, blocks, cuts, deletions, schedule, hinted, send } = this.#deps
     this.#machines.get(id)!.send({ type: 'abandon' })
     // a cancelled cut sends an event to the machine, which must still exist
     cuts.abandon(id)
@@ -163,7 +163,7 @@ export class WorkerShards {
     deletions.forget(id)
     this.#machines.delete(id)
     schedule.closed(id)
-    early.forget(id)
+    hinted.forget(id)
     this.#of(id).abandon()
     this.#of(id).head.chunks.forget(id)
     shards.delete(id)
@@ -175,7 +175,7 @@ export class WorkerShards {
 
   /** Applies records in order. */
   #apply(records: readonly WorkerRecord[]): void {
-    const { schedule, early, cuts, send } = this.#deps
+    const { schedule, hinted, cuts, send } = this.#deps
     const offsets = new Float64Array(records.length * 3)
     let refused: Map<number, Uint32Array> | null = null
     const counts = new Float64Array(countsLength)
@@ -187,7 +187,7 @@ export class WorkerShards {
       const created = shard.head.seriesCreated
       shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
       schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
-      early.applied(shard)
+      hinted.applied(shard)
       offsets[i * 3] = record.shard
       offsets[i * 3 + 1] = record.offset
       offsets[i * 3 + 2] = record.publisher

@@ -10,7 +10,7 @@ import type { Random } from '../../../src/ports/random.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
-import type { EarlyRecords } from './early-records.ts'
+import type { HintedRecords } from './hinted-records.ts'
 import type { BlockCompaction } from './block-compaction.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { HeadCuts } from './head-cuts.ts'
@@ -30,7 +30,7 @@ export type WorkerState = Readonly<{
   cuts: HeadCuts
   compaction: BlockCompaction
   deletions: BlockDeletions
-  early: EarlyRecords
+  hinted: HintedRecords
   ports: WorkerPorts
   log: Logger
   /** Where JSON answers are written. */

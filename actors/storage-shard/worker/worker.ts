@@ -14,7 +14,7 @@ import { Answering } from './request-dispatch.ts'
 import { BlockCompaction } from './block-compaction.ts'
 import { BlockDeletions } from './block-deletions.ts'
 import { BlockMetrics } from './block-metrics.ts'
-import { EarlyRecords } from './early-records.ts'
+import { HintedRecords } from './hinted-records.ts'
 import { HeadCuts } from './head-cuts.ts'
 import { headFamilies } from './head-metrics.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
@@ -73,7 +73,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   const metrics = new MetricsRegistry()
   const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
-  const early = new EarlyRecords(disk, head.options)
+  const hinted = new HintedRecords(disk, head.options)
   const open = new WorkerShards({
     shards,
     load: (id) => {
@@ -91,7 +91,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     deletions,
     snapshots,
     schedule,
-    early,
+    hinted,
     late: metrics.histogram(
       'prometheus_tsdb_sample_ooo_delta',
       'Delta in seconds by which a sample is considered out of order (reported regardless of OOO time window and whether sample is accepted or not).',
@@ -110,7 +110,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     cuts,
     compaction,
     deletions,
-    early,
+    hinted,
     ports,
     log,
     pages: new SharedPages(answerPagesMax, () => answering.tasks.tookPage()),

@@ -30,7 +30,7 @@ import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
 import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
 import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
-import { EarlySender } from '../../../actors/hive/early-sender.ts'
+import { HintSender } from '../../../actors/hive/hint-sender.ts'
 import { Farewells } from '../../../actors/hive/farewells.ts'
 import { DataLossLogger } from '../../../actors/hive/data-loss-logger.ts'
 import { handOver } from '../../../actors/hive/hand-over.ts'
@@ -93,7 +93,7 @@ export class MemberStorage implements HivePart {
   readonly #peers: Peers
   #replicas: ShardReplicas | null = null
   #spool: Spool | null = null
-  #early: EarlySender | null = null
+  #hints: HintSender | null = null
   readonly #changes: LogChanges
   #workers: StorageWorkers | null = null
   /** For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all replicas. */
@@ -174,7 +174,7 @@ export class MemberStorage implements HivePart {
       bytesMax: spoolBytesMax,
       shards: membership.table.rows.length,
       send: (shard, record, id) => this.#log.send(shard, record, id),
-      show: (shard) => this.#early?.send(shard) ?? Promise.resolve(),
+      show: (shard) => this.#hints?.send(shard) ?? Promise.resolve(),
       clock,
       logger,
     })
@@ -303,7 +303,7 @@ export class MemberStorage implements HivePart {
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
-    this.#early = new EarlySender({ spool: this.#spool!, workers, peers, membership, clock })
+    this.#hints = new HintSender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) replicas.renew(shard)
     const baseOf: PeerAnswersDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
     const onPlaced = async (): Promise<void> => void (await workers.askAll(operations.maintain, null))
@@ -441,7 +441,7 @@ export class MemberStorage implements HivePart {
   stop(): void {
     this.#changes.stop()
     this.#replicas?.stop()
-    this.#early?.stop()
+    this.#hints?.stop()
     this.#gone?.stop()
     this.#brought?.stop()
     this.#trimming?.stop()

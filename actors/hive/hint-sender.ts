@@ -2,13 +2,13 @@
 // to queries, so that rules continue to work. Each node gets the records in order; those that accumulate while it answers are sent together.
 // A node holds them in memory only. So each request names the record before its first one, and a node that lacks this record gets all of them again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
-import type { EarlyRequest, SpooledId, PeerRequest } from '../../protocols/bus/peer-message.ts'
+import type { HintRequest, SpooledId, PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Spool } from './spool.ts'
 
-export type EarlySenderDependencies = Readonly<{
+export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied'>
   workers: Pick<StorageWorkers, 'askOwner'>
   peers: Readonly<{ ask(node: number, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
@@ -30,13 +30,13 @@ type Shown = SpooledId & Readonly<{ offset: number }>
 /** `next`: resolved by the delivery that has yet to begin. Writers do not wait for a silent node until it answers again. */
 type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isSilent: boolean }
 
-export class EarlySender {
-  readonly #deps: EarlySenderDependencies
+export class HintSender {
+  readonly #deps: HintSenderDependencies
   readonly #lines = new Map<number, Line>()
   #timer: Timer | null = null
   #stopped = false
 
-  constructor(deps: EarlySenderDependencies) {
+  constructor(deps: HintSenderDependencies) {
     this.#deps = deps
     this.#look()
   }
@@ -120,7 +120,7 @@ export class EarlySender {
     const { spool, workers, peers, membership } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
     if (shards.length === 0) return false
-    const records: EarlyRequest['records'][number][] = []
+    const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
     const lasts = new Map<number, Shown>()
     let bytes = 0
@@ -135,8 +135,8 @@ export class EarlySender {
       }
       if (bytes > requestBytesMax) break
     }
-    const request: EarlyRequest = { kind: 'early', records, after }
-    const answer = node === membership.number ? showEarly(workers, request) : peers.ask(node, request, deadlineMs)
+    const request: HintRequest = { kind: 'early', records, after }
+    const answer = node === membership.number ? showHinted(workers, request) : peers.ask(node, request, deadlineMs)
     const lacking = ((await answer) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
     // a node that has refused even the first record has no replica yet, and is asked again later
@@ -146,7 +146,7 @@ export class EarlySender {
 }
 
 /** Has this node's storage workers show records to queries. @returns the shards without a replica, or whose replica lacks a record that `after` names. */
-export async function showEarly(workers: EarlySenderDependencies['workers'], { records, after = [] }: EarlyRequest): Promise<number[]> {
+export async function showHinted(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(
     shards.map((shard) =>

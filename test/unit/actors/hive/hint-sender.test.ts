@@ -1,7 +1,7 @@
 // While the log is away, a writer hears that its record is kept when readers see it, and waits for no node that is silent.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { EarlySender, showEarly } from '../../../../actors/hive/early-sender.ts'
+import { HintSender, showHinted } from '../../../../actors/hive/hint-sender.ts'
 
 /** Node 1 writes, and all three nodes have the shard. */
 function hive(recordBytes = 10) {
@@ -16,7 +16,7 @@ function hive(recordBytes = 10) {
       return true
     },
   })
-  const sender = new EarlySender({
+  const sender = new HintSender({
     clock,
     spool: { isSettled: () => world.isApplied || kept.length === 0, unapplied: (_, after) => kept.slice(after) },
     workers: workersOf(1),
@@ -25,7 +25,7 @@ function hive(recordBytes = 10) {
         world.requests++
         await clock.sleep(node === world.silent ? 5_000 : 20)
         if (node === world.silent) throw new Error('no answer')
-        return showEarly(workersOf(node), request)
+        return showHinted(workersOf(node), request)
       },
     },
     membership: { number: 1, table: { rows: [{ ready: [1, 2, 3] }] }, isAlive: () => true },

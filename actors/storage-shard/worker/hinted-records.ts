@@ -10,14 +10,14 @@ import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head, type HeadOptions } from '../../../src/tsdb/head/head.ts'
 import { headPart, type SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
-import type { EarlyRecord, RecordId } from '../shared/operations.ts'
+import type { HintedRecord, RecordId } from '../shared/operations.ts'
 import { countsLength } from '../shared/counts.ts'
 import { Shard } from './shard.ts'
 
 const labels = new ByteWriter(1024)
 const columns = new BatchColumns()
 
-export class EarlyRecords {
+export class HintedRecords {
   readonly #disk: Disk
   readonly #options: HeadOptions
   /** By shard: its temporary head, which is dropped as a whole. */
@@ -34,25 +34,25 @@ export class EarlyRecords {
   }
 
   /** @param main the shard that follows the log: it knows the series that were announced before. */
-  apply(main: Shard, { publisher, sequence, bytes }: EarlyRecord): void {
+  apply(main: Shard, { publisher, sequence, bytes }: HintedRecord): void {
     if (main.hasPassed(publisher, sequence)) return
-    let early = this.#shards.get(main.id)
-    if (early === undefined) {
+    let hinted = this.#shards.get(main.id)
+    if (hinted === undefined) {
       // all chunks stay in memory, because this head only exists while the log is away
       const head = new Head(new ChunkStore(this.#disk, () => '', Infinity), this.#options)
-      // logs nothing: an early record may have got lost with the series it announced, and the log will deliver both
-      this.#shards.set(main.id, (early = new Shard(main.id, head, new ExemplarRing(0), silentLogger)))
+      // logs nothing: a hinted record may have got lost with the series it announced, and the log will deliver both
+      this.#shards.set(main.id, (hinted = new Shard(main.id, head, new ExemplarRing(0), silentLogger)))
     }
-    this.#announce(main, early, publisher, bytes)
-    early.apply(early.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
+    this.#announce(main, hinted, publisher, bytes)
+    hinted.apply(hinted.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
   }
 
   /** Announces those series of a record to the temporary head that the log has announced only to the main one. */
-  #announce(main: Shard, early: Shard, publisher: number, bytes: Uint8Array): void {
+  #announce(main: Shard, hinted: Shard, publisher: number, bytes: Uint8Array): void {
     const known = main.publishers.get(publisher)
     if (known === undefined) return
-    let own = early.publishers.get(publisher)
-    if (own === undefined) early.publishers.set(publisher, (own = { refs: new Uint32Array(known.refs.length), lastSequence: 0 }))
+    let own = hinted.publishers.get(publisher)
+    if (own === undefined) hinted.publishers.set(publisher, (own = { refs: new Uint32Array(known.refs.length), lastSequence: 0 }))
     const { refs, length, histograms } = decodeWriteBatch(bytes, columns)
     const enter = (ref: number): void => {
       const entry = known.refs[ref] ?? 0
@@ -60,8 +60,8 @@ export class EarlyRecords {
       if (ref >= own.refs.length) own.refs = growTo(own.refs, nextCapacity(own.refs.length, ref + 1))
       labels.length = 0
       main.head.writeLabels(entry - 1, labels)
-      const series = early.head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
-      early.head.holders[series]!++
+      const series = hinted.head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
+      hinted.head.holders[series]!++
       own.refs[ref] = series + 1
     }
     for (let i = 0; i < length; i++) enter(refs[i]!)
@@ -70,9 +70,9 @@ export class EarlyRecords {
 
   /** Drops the temporary head once the log has delivered all its records. */
   applied(main: Shard): void {
-    const early = this.#shards.get(main.id)
-    if (early === undefined) return
-    for (const [publisher, { lastSequence }] of early.publishers) if (!main.hasPassed(publisher, lastSequence)) return
+    const hinted = this.#shards.get(main.id)
+    if (hinted === undefined) return
+    for (const [publisher, { lastSequence }] of hinted.publishers) if (!main.hasPassed(publisher, lastSequence)) return
     this.#shards.delete(main.id)
   }
 
