@@ -1,4 +1,4 @@
-// Replicas keep the series that a node has announced in memory, because it may write to them again. When a node has left the hive and been silent for hours,
+// Replicas keep the series that a node has announced in memory, because it may write to them again. When a node has left the hive and been unresponsive for hours,
 // another one appends an empty record to each shard in its name, as if it had restarted: this ends its old series, at the same offset in all replicas.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
@@ -9,12 +9,12 @@ import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 export type FarewellsDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 
 const lookEveryMs = 60_000
-const silentMsMin = 6 * 3_600_000
+const unresponsiveMsMin = 6 * 3_600_000
 
 export class Farewells {
   readonly #deps: FarewellsDependencies
-  /** By node that has left the hive: wall time since when it is silent. */
-  readonly #silent = new Map<number, number>()
+  /** By node that has left the hive: wall time since when it is unresponsive. */
+  readonly #unresponsive = new Map<number, number>()
   readonly #done = new Set<number>()
   #timer: Timer
 
@@ -36,18 +36,18 @@ export class Farewells {
     const isFirst = nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
     for (const { number, state } of nodes) {
       if (state !== 'left' || membership.isAlive(number)) {
-        this.#silent.delete(number)
+        this.#unresponsive.delete(number)
         this.#done.delete(number)
         continue
       }
-      const sinceMs = this.#silent.get(number) ?? clock.nowMs()
-      this.#silent.set(number, sinceMs)
-      if (!isFirst || this.#done.has(number) || clock.nowMs() - sinceMs < silentMsMin) continue
+      const sinceMs = this.#unresponsive.get(number) ?? clock.nowMs()
+      this.#unresponsive.set(number, sinceMs)
+      if (!isFirst || this.#done.has(number) || clock.nowMs() - sinceMs < unresponsiveMsMin) continue
       if (await this.#end(number, sinceMs)) this.#done.add(number)
     }
   }
 
-  /** Starts of a node are numbered by their second: its last start was before it fell silent, and its next one will be later. */
+  /** Starts of a node are numbered by their second: its last start was before it became unresponsive, and its next one will be later. */
   async #end(node: number, sinceMs: number): Promise<boolean> {
     const { membership, send, clock } = this.#deps
     const publisher = node * publisherEpochs + Math.ceil(sinceMs / 1000)

@@ -27,8 +27,8 @@ const requestBytesMax = 4 << 20
 
 /** The last record of a shard that a node has taken, with its offset in the spool. */
 type Shown = SpooledId & Readonly<{ offset: number }>
-/** `next`: resolved by the delivery that has yet to begin. Writers do not wait for a silent node until it answers again. */
-type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isSilent: boolean }
+/** `next`: resolved by the delivery that has yet to begin. Writers do not wait for an unresponsive node until it answers again. */
+type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isUnresponsive: boolean }
 
 export class HintSender {
   readonly #deps: HintSenderDependencies
@@ -46,7 +46,7 @@ export class HintSender {
     const { membership, clock } = this.#deps
     const shown = this.#holders(shard).flatMap((node) => {
       const delivered = this.#deliverTo(node)
-      return membership.isAlive(node) && !this.#lines.get(node)!.isSilent ? [delivered] : []
+      return membership.isAlive(node) && !this.#lines.get(node)!.isUnresponsive ? [delivered] : []
     })
     this.#lookLater()
     const patience = Promise.withResolvers<void>()
@@ -87,7 +87,7 @@ export class HintSender {
   /** Resolves when the node has all records that are spooled now, or has failed to take them. */
   #deliverTo(node: number): Promise<void> {
     let line = this.#lines.get(node)
-    if (line === undefined) this.#lines.set(node, (line = { shown: new Map(), next: null, isSending: false, isSilent: false }))
+    if (line === undefined) this.#lines.set(node, (line = { shown: new Map(), next: null, isSending: false, isUnresponsive: false }))
     const { promise } = (line.next ??= Promise.withResolvers())
     if (!line.isSending) void this.#deliver(node, line)
     return promise
@@ -102,10 +102,10 @@ export class HintSender {
       for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
           while (!this.#stopped && (await this.#sendSome(node, line.shown)));
-          line.isSilent = false
+          line.isUnresponsive = false
           break
         } catch {
-          line.isSilent = true
+          line.isUnresponsive = true
           if (!membership.isAlive(node)) break
           await clock.sleep(retryMs)
         }

@@ -46,13 +46,13 @@ export const settledMs = 10_000
 /** The wait before all nodes are asked again for a shard without an answer: most broken connections are restored immediately. */
 const againMs = 250
 /** How long an unreachable node is asked only after the others. */
-const silentMs = 10_000
+const unresponsiveMs = 10_000
 /** How often an unreachable node is still asked for its knowledge. Otherwise, a node without contact might consider its own replica complete. */
 const lookAgainMs = 5_000
 /** Longer than a node waits for the servers before it answers (replica-responder.ts). */
-const lookSilentMs = 1_300
+const pollUnresponsiveMs = 1_300
 const probeMs = 500
-/** How often the silent nodes of a lost shard are pinged, and how long a query waits for that: a node whose machine is gone takes seconds to fail. */
+/** How often the unresponsive nodes of a lost shard are pinged, and how long a query waits for that: a node whose machine is gone takes seconds to fail. */
 const pingEveryMs = 5_000
 const pingWaitMs = 250
 
@@ -61,8 +61,8 @@ type Share = { readonly node: number; readonly shards: number[]; isLookedUp: boo
 type View = Readonly<{
   /** By shard: last offset that some query may have seen already. */
   ends: ReadonlyMap<number, number>
-  /** Nodes that are cut off from the NATS servers. */
-  cutOff: ReadonlySet<number>
+  /** Nodes that are partitioned from the NATS servers. */
+  partitioned: ReadonlySet<number>
   /** Shards whose logs' ends the NATS servers have confirmed. */
   sure: ReadonlySet<number>
   /** Shards whose logs the servers have lost: another replica may have more records, even that of a node that the table does not name any more. */
@@ -86,10 +86,10 @@ export class HiveHolders implements SeriesHolders {
   readonly #leaders: { node: number; sinceMs: number }[] = []
   /** By shard: the nodes with in-sync replicas, and the wall time at which one last lost leadership. The others may have lacked records that it had. */
   readonly #replicas: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
-  readonly #silentUntilMs = new Map<number, number>()
+  readonly #unresponsiveUntilMs = new Map<number, number>()
   /** For each node, when it last failed to answer what it knows. */
   readonly #lookedMs = new Map<number, number>()
-  /** Shards that no node answered for. While their nodes are silent, queries do not ask for them until one of these nodes answers a ping. */
+  /** Shards that no node answered for. While their nodes are unresponsive, queries do not ask for them until one of these nodes answers a ping. */
   readonly #lost = new Set<number>()
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -104,7 +104,7 @@ export class HiveHolders implements SeriesHolders {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
       this.#replicas[shard] = { ready, droppedMs: -Infinity }
     })
-    // a leader that was briefly away must settle again, even if there was no query in the meantime
+    // a leader that was briefly down must settle again, even if there was no query in the meantime
     this.#membership.onChange(() => {
       for (const shard of this.#leaders.keys()) {
         this.#leaderOf(shard)
@@ -131,13 +131,13 @@ export class HiveHolders implements SeriesHolders {
       )
       open = open.filter((shard) => !lost.includes(shard))
     }
-    if (this.#own.quietMs > quietMsMax && !this.#membership.isCutOff) await this.#probe()
+    if (this.#own.quietMs > quietMsMax && !this.#membership.isPartitioned) await this.#probe()
     let view: View | null = null
     while (open.length > 0) {
       if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
       if (view === null && failures.size > 0 && open.some(hasFailed)) {
         failures.clear()
-        if (!this.#membership.isCutOff) await this.#clock.sleep(againMs)
+        if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
         view = await this.#look(open)
       }
       const { shares, without } = this.#shares(open, failures, view)
@@ -167,7 +167,7 @@ export class HiveHolders implements SeriesHolders {
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
         failures.set(node, reason.message)
-        if ('node' in reason.detail) this.#silentUntilMs.set(node, this.#clock.monotonicMs() + silentMs)
+        if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + unresponsiveMs)
         appendAll(open, shards)
       })
     }
@@ -233,7 +233,7 @@ export class HiveHolders implements SeriesHolders {
     return (await Promise.all(Array.from(byNode, ask))).flat()
   }
 
-  /** A silent node may still answer by HTTP, for example if it has moved to other servers. */
+  /** An unresponsive node may still answer by HTTP, for example if it has moved to other servers. */
   async #pingLost(): Promise<void> {
     const { rows } = this.#membership.table
     for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
@@ -243,14 +243,14 @@ export class HiveHolders implements SeriesHolders {
       await this.#peers.ask(node, { kind: 'ping' }, lookDeadlineMs)
       for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
     }
-    const silent = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
-    await Promise.race([Promise.allSettled(Array.from(silent, ping)), this.#clock.sleep(pingWaitMs)])
+    const unresponsive = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
+    await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
   }
 
   #isLost(shard: number): boolean {
     const { ready } = this.#membership.table.rows[shard]!
-    const { number, isCutOff } = this.#membership
-    return !isCutOff && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
+    const { number, isPartitioned } = this.#membership
+    return !isPartitioned && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
   }
 
   #ask<Q, A>(
@@ -271,7 +271,7 @@ export class HiveHolders implements SeriesHolders {
   async #look(shards: readonly number[]): Promise<View> {
     const { table, number } = this.#membership
     const ends = new Map<number, number>()
-    const cutOff = new Set<number>()
+    const partitioned = new Set<number>()
     const sure = new Set<number>()
     const lost = new Set<number>()
     const completeMs = new Map(shards.map((shard) => [shard, new Map<number, number>()]))
@@ -281,19 +281,19 @@ export class HiveHolders implements SeriesHolders {
     const ask = async (node: number): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
-      const deadlineMs = this.#isReached(node) ? lookDeadlineMs : lookSilentMs
+      const deadlineMs = this.#isReached(node) ? lookDeadlineMs : pollUnresponsiveMs
       const known = await (own ? this.#own.look(shards, table.revision) : this.#peers.ask(node, request, deadlineMs)).catch(
         (thrown: unknown) => {
           this.#lookedMs.set(node, this.#clock.monotonicMs())
           throw thrown
         },
       )
-      this.#silentUntilMs.delete(node)
+      this.#unresponsiveUntilMs.delete(node)
       reached.add(node)
       // nodes with an older version do not know this request
       if (known === null || known === undefined) return
       const {
-        isCutOff,
+        isCutOff: isPartitioned,
         ends: heard,
         isSure = [],
         isLost = [],
@@ -303,7 +303,7 @@ export class HiveHolders implements SeriesHolders {
         kept: newest = [],
         table: newer,
       } = known as PeerView
-      if (isCutOff) cutOff.add(node)
+      if (isPartitioned) partitioned.add(node)
       appendAll(spooled, newest)
       shards.forEach((shard, i) => {
         ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
@@ -320,7 +320,7 @@ export class HiveHolders implements SeriesHolders {
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // a node that does not answer adds nothing
     await Promise.allSettled(nodes.map((one) => ask(one.number)))
-    // even a node that was silent before may write: it may have returned behind a split
+    // even a node that was unresponsive before may write: it may have returned behind a split
     const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
     // the table that was just learned may name more nodes
     const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
@@ -336,7 +336,7 @@ export class HiveHolders implements SeriesHolders {
     return {
       lacksSpooled,
       ends,
-      cutOff,
+      partitioned,
       sure,
       lost,
       forgotten: new Set(shards.filter(isForgotten)),
@@ -372,7 +372,7 @@ export class HiveHolders implements SeriesHolders {
       const unfailed = ready.filter((node) => !failures.has(node))
       const inSync = unfailed.filter((node) => view?.lacksSpooled.get(node)?.includes(shard) !== true)
       const left = inSync.length > 0 ? inSync : unfailed
-      const hearing = left.filter((one) => view?.cutOff.has(one) !== true)
+      const hearing = left.filter((one) => view?.partitioned.has(one) !== true)
       const node = this.#best(hearing.length > 0 ? hearing : left)
       if (node === undefined) {
         without.push(shard)
@@ -393,16 +393,16 @@ export class HiveHolders implements SeriesHolders {
 
   /** The node to ask, of those with a shard. A node that was recently unreachable comes last, because it may take seconds again. */
   #best(nodes: readonly number[]): number | undefined {
-    const { isCutOff, number } = this.#membership
+    const { isPartitioned, number } = this.#membership
     const isReached = (node: number): boolean => this.#isReached(node)
     // this node has no contact and lacks samples that others write: their replicas are better
-    if (isCutOff) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
+    if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
   }
 
   #isReached(node: number): boolean {
-    return this.#clock.monotonicMs() > (this.#silentUntilMs.get(node) ?? -Infinity)
+    return this.#clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
   }
 
   #replicasOf(shard: number): Readonly<{ ready: readonly number[]; droppedMs: number }> {

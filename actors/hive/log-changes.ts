@@ -41,15 +41,15 @@ export type LogChangesDependencies = Readonly<{
 type Waited = Readonly<{ looks: number; waitedMs: number }>
 /** `isBefore`: the table names its node before this one. */
 type OtherPlace = ReplicaPosition & Readonly<{ isBefore: boolean }>
-type Others = Readonly<{ places: readonly OtherPlace[]; offsets: ReadonlyMap<number, number>; isSilent: boolean }>
+type Others = Readonly<{ places: readonly OtherPlace[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
 
 const lookEveryMs = 1_000
 /** Servers that have just started may not know all their streams yet. */
 const looksMin = 3
 const askMs = 3_000
-/** How long to wait for a silent node with a replica: it may have more records. */
-const silentMsMax = 10_000
-/** How long to wait for a node that has more records but begins no log: it may be cut off from the servers. */
+/** How long to wait for an unresponsive node with a replica: it may have more records. */
+const unresponsiveMsMax = 10_000
+/** How long to wait for a node that has more records but begins no log: it may be partitioned from the servers. */
 const idleMsMax = 30_000
 
 export class LogChanges {
@@ -65,7 +65,7 @@ export class LogChanges {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
     for (let looks = 1; !this.#stopped; looks++) {
-      if (membership.isCutOff) {
+      if (membership.isPartitioned) {
         looks = 0
         sinceMs = clock.monotonicMs()
       }
@@ -104,7 +104,7 @@ export class LogChanges {
     }
     // of the nodes with the most records, the one that the table names first begins the log
     const isBehind = others.places.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
-    const isWaiting = (others.isSilent && waitedMs < silentMsMax) || (isBehind && waitedMs < idleMsMax)
+    const isWaiting = (others.isUnresponsive && waitedMs < unresponsiveMsMax) || (isBehind && waitedMs < idleMsMax)
     // If no node with an in-sync replica returns, a replica that was to be replaced is the best one left. A partial replica may not begin a log: in-sync replicas that
     // return later would be dropped, and the records from before its beginning would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
@@ -113,7 +113,7 @@ export class LogChanges {
     // the new log does not have the records that this replica begins it with
     if (!(await save(shard)) && waitedMs < 2 * idleMsMax) return undefined
     const gone = await this.#gone(shard, row, replica, isThere ? (base ?? 0) : 0)
-    // other nodes may have more records: those that do not answer, those with partial replicas, which continued while all in-sync ones were away, and
+    // other nodes may have more records: those that do not answer, those with partial replicas, which continued while all in-sync ones were down, and
     // those that have yet to drop a replica
     const hasMore = (node: number): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
@@ -164,20 +164,24 @@ export class LogChanges {
     const { number, table } = membership
     const places: OtherPlace[] = []
     const offsets = new Map<number, number>()
-    let isSilent = false
+    let isUnresponsive = false
     const look = async (node: number): Promise<void> => {
       const view = (await ask(node, { kind: 'look', shards: [shard], revision: table.revision }, askMs)) as PeerView
       const place = view.places?.[0]
       if (place !== undefined && place !== null) offsets.set(node, place.offset)
       if (!ready.includes(node)) return
       // a node that has just started may not have opened its replica yet; older versions do not say
-      if (place === null) isSilent = true
+      if (place === null) isUnresponsive = true
       else if (place !== undefined) places.push({ ...place, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
     const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
     const nodes = [...new Set([...ready, ...partial, ...living])].filter((node) => node !== number)
     const looks = await Promise.allSettled(nodes.map(look))
-    return { places, offsets, isSilent: isSilent || looks.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)) }
+    return {
+      places,
+      offsets,
+      isUnresponsive: isUnresponsive || looks.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
+    }
   }
 
   stop(): void {

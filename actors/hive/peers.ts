@@ -1,4 +1,4 @@
-// Requests to other nodes of the hive, by HTTP. A request ends early when its node falls silent, or when the network does not reach it any more.
+// Requests to other nodes of the hive, by HTTP. A request ends early when its node becomes unresponsive, or when the network does not reach it any more.
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'

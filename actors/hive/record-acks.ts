@@ -1,10 +1,10 @@
 // The leader of a shard reports to the writer of each record that it was applied, and which samples were rejected. Only then is an append complete.
 // A node that returns and is the leader again may have a large backlog, so the node that replaced it continues to send acks for a while.
-// A new leader waits until the previous one has given up leadership, or has been silent for seconds: if that one has just lost contact, it still answers
+// A new leader waits until the previous one has given up leadership, or has been unresponsive for seconds: if that one has just lost contact, it still answers
 // queries, without the newest records and without a warning.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { silentMs } from '../membership/liveness.ts'
+import { unresponsiveMs } from '../membership/liveness.ts'
 import { acknowledgerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { HiveLog } from './hive-log.ts'
@@ -21,7 +21,7 @@ const ackGraceMs = 8_000
 const unsureMs = 1_100
 const claimedLookMs = 20
 /** How long a record waits for the previous leader at most. A node that still claims the shard then has contact, and receives the records too. */
-const claimedMsMax = silentMs + 1_000
+const claimedMsMax = unresponsiveMs + 1_000
 
 const subjectOf = (node: number): string => `hive.applied.${node}`
 
@@ -34,7 +34,7 @@ export class RecordAcks {
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
   readonly #waiting = new Map<number, AckBatch>()
-  /** Records that were applied while this node was cut off. */
+  /** Records that were applied while this node was partitioned. */
   readonly #unsure: Applied[] = []
   /** By shard: records that wait for the previous leader, in order. A writer takes an ack for one of all earlier records, and would miss their refusals. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
@@ -69,7 +69,7 @@ export class RecordAcks {
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]
-    if (!this.#membership.isCutOff && this.#unsure.length === 0) return this.#whenUnclaimed(record)
+    if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
     // While this node does not hear the others, it cannot know whether it is the leader: after a reconnection, it hears them within a second
     if (this.#unsure.push(record) === 1)
       this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
@@ -100,15 +100,15 @@ export class RecordAcks {
     return acknowledgerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
-  /** A node that was cut off together with its server has heard its own heartbeats all the time. So another node may have seemed silent, and have been the leader until just now. */
+  /** A node that was partitioned together with its server has heard its own heartbeats all the time. So another node may have seemed unresponsive, and have been the leader until just now. */
   #mayBeClaimed(shard: number): boolean {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true
-    if (this.#log.sinceFailureMs >= silentMs) return false
+    if (this.#log.sinceFailureMs >= unresponsiveMs) return false
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
     // no node stands in for the first one of the table because of a single lost answer
-    return this.#log.sureMs < silentMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
+    return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
   #appliedNow(...[shard, offset, refusals, publisher, isPartial]: Applied): void {

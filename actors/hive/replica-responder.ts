@@ -66,9 +66,9 @@ export class ReplicaResponder implements OwnReplicas {
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
-    const { isCutOff } = membership
-    // a node that is cut off misses other nodes' writes, so only callers that know this may use its replicas
-    if (isCutOff && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node has no contact to the servers of the hive')
+    const { isPartitioned } = membership
+    // a node that is partitioned misses other nodes' writes, so only callers that know this may use its replicas
+    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node has no contact to the servers of the hive')
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.hurry(shards)
@@ -84,8 +84,8 @@ export class ReplicaResponder implements OwnReplicas {
         const end = log.end(shard)
         const isBehind = !isPatient && end - received[i]! > behindMax
         const needsEnd = isLookedUp || (!isPatient && this.#mayLack(shard))
-        const offset = Math.max(offsets[i]!, needsEnd && !isCutOff ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
-        await this.#untilApplied(shard, offset, isPatient && !isCutOff ? patientWaitMs : appliedWaitMs)
+        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
+        await this.#untilApplied(shard, offset, isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs)
       }),
     )
     const answers = await workers.askAbout(shards, operation, question, signal)
@@ -99,12 +99,12 @@ export class ReplicaResponder implements OwnReplicas {
   /** Returns this node's knowledge, for a node that gets no answer from the servers. If this node gets none either, the end is the last record received or written here. */
   async look(shards: readonly number[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
-    const { table, isCutOff } = membership
+    const { table, isPartitioned } = membership
     const spooled = await hiveLog.newestSpooled(shards)
     const looks = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
-      if (isCutOff) return applied
+      if (isPartitioned) return applied
       const told = hiveLog.endOf(shard).then(
         // the end of a new, empty log says nothing about the lost one
         (end) => (workers.isFollowing(shard) ? { end, isSure: true } : applied),
@@ -115,7 +115,7 @@ export class ReplicaResponder implements OwnReplicas {
     const { here } = membership
     const found = await Promise.all(looks)
     return {
-      isCutOff,
+      isCutOff: isPartitioned,
       ends: found.map(({ end }) => end),
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.placeOf(shard)),
@@ -132,11 +132,11 @@ export class ReplicaResponder implements OwnReplicas {
 
   /**
    * Whether a replica may lack records that another node acknowledged while it stood in for this one. That is so until the servers confirm the end of this
-   * shard's log: after a split, they answer for some logs long before others. A node that is cut off together with its server still hears its own heartbeats.
+   * shard's log: after a split, they answer for some logs long before others. A node that is partitioned together with its server still hears its own heartbeats.
    */
   #mayLack(shard: number): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // a pause of the logs alone is normal where little is written, and a pause of heartbeats alone means that another node was away
+    // a pause of the logs alone is normal where little is written, and a pause of heartbeats alone means that another node was down
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }

@@ -224,8 +224,8 @@ export class ShardReplicas {
 
   async #make(shard: number): Promise<void> {
     const { membership, workers, fetcher, log, clock, logger } = this.#deps
-    // a node that is cut off could not follow the log
-    while (membership.isCutOff && !this.#stopped) await clock.sleep(retryMs)
+    // a node that is partitioned could not follow the log
+    while (membership.isPartitioned && !this.#stopped) await clock.sleep(retryMs)
     if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
     const startMs = clock.monotonicMs()
     const replica = this.#replicas[shard]!
@@ -277,7 +277,7 @@ export class ShardReplicas {
 
   async #renew(shard: number): Promise<void> {
     const { membership, workers, handOver, logger } = this.#deps
-    while (membership.isCutOff && !this.#stopped) await this.#deps.clock.sleep(retryMs)
+    while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(retryMs)
     await membership.demote(shard)
     const place = workers.placeOf(shard)
     if (place === null) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is not open yet`, { shard })

@@ -40,7 +40,7 @@ const newBaseBytes = 16 << 20
 const standByEveryMs = 10_000
 /** Age at which a new base is written: a node that takes over reads the log from the last base on. */
 const newBaseAgeMs = 600_000
-/** Bases gather while a receiver is away: above this number, every other one is removed. */
+/** Bases gather while a receiver is down: above this number, every other one is removed. */
 const basesMax = 12
 /** How long to wait for nodes that may know the progress of remote write, if the servers have lost it. */
 const lostMsMax = 10_000
@@ -68,7 +68,7 @@ export type SenderView = Readonly<{
   /** This node is the shard leader. */
   isLeader: boolean
   /** Whether this node has no contact to the servers. */
-  isCutOff: boolean
+  isPartitioned: boolean
 }>
 
 /** The next step of a node in the remote write of a shard. A sender without contact pauses, and continues later unless another node has taken over. */
@@ -77,11 +77,11 @@ export function nextStep({
   isLost,
   isHeld,
   isLeader,
-  isCutOff,
+  isPartitioned,
 }: SenderView): 'stay' | 'takeOver' | 'handOver' | 'standBy' | 'forget' {
-  if (isSending) return isLost || (!isCutOff && !(isHeld && isLeader)) ? 'handOver' : 'stay'
+  if (isSending) return isLost || (!isPartitioned && !(isHeld && isLeader)) ? 'handOver' : 'stay'
   if (!isHeld) return 'forget'
-  if (isCutOff) return 'stay'
+  if (isPartitioned) return 'stay'
   return isLeader ? 'takeOver' : 'standBy'
 }
 
@@ -158,7 +158,7 @@ export class ShardSender {
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
     const nowMs = remoteWrite.clock.monotonicMs()
-    switch (nextStep({ isSending, isLost: isSending && state.places.isLost, isHeld, isLeader, isCutOff: membership.isCutOff })) {
+    switch (nextStep({ isSending, isLost: isSending && state.places.isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })) {
       case 'stay':
         // another node may continue while this one has no contact
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
@@ -259,7 +259,7 @@ export class ShardSender {
     if (this.#state.kind !== 'sending') return
     const { places, remoteWrite: sender, log } = this.#state
     const { membership, remoteWrite } = this.#deps
-    const isOver = places.isLost || membership.isCutOff
+    const isOver = places.isLost || membership.isPartitioned
     await sender.stop(isOver ? 0 : Math.min(handOverMsMax / 2, remoteWrite.flushDeadlineMs))
     sender.leave()
     log.close()

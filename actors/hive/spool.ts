@@ -26,7 +26,7 @@ export type SpoolDependencies = Readonly<{
 
 const retryMs = 500
 const tellAfterMs = 10_000
-/** How late spooled samples may reach their shard. When the servers are away for longer, samples are lost. */
+/** How late spooled samples may reach their shard. When the servers are down for longer, samples are lost. */
 const lateWindowMs = 7 * 86_400_000
 
 /** One shard's place in the spool. */
@@ -155,7 +155,7 @@ export class Spool {
     if (this.#waits(shard)) this.#begin(shard)
   }
 
-  /** Warns only when the servers stay away: a lost answer, or a change of their leader, needs no message. */
+  /** Warns only when the servers stay down: a lost answer, or a change of their leader, needs no message. */
   #tellLater(): void {
     if (this.#isWatched) return
     this.#isWatched = true

@@ -20,17 +20,17 @@ export class Admission {
   }
 
   /** To be called with every new table, and every second. */
-  look(table: ClusterTable, silenceMs: (node: number) => number): void {
+  look(table: ClusterTable, sinceHeartbeatMs: (node: number) => number): void {
     const hasLeft = nodeOf(table, this.#own)?.state === 'left'
     if (this.#hasLeft && !hasLeft) {
       this.#isAdmitted = false
       this.#joinedRevision = table.revision
     }
     this.#hasLeft = hasLeft
-    // by draining a silent node, an operator says that it will not come back
+    // by draining an unresponsive node, an operator says that it will not come back
     this.#isAdmitted ||=
       isPlaced(table, this.#own) ||
-      table.nodes.every(({ number, state }) => !isPlaced(table, number) || (state !== 'member' && silenceMs(number) > lostMs))
+      table.nodes.every(({ number, state }) => !isPlaced(table, number) || (state !== 'member' && sinceHeartbeatMs(number) > lostMs))
   }
 
   hear({ number, revision = Infinity }: Heartbeat, table: ClusterTable): void {

@@ -1,12 +1,12 @@
-// Determines which nodes are alive by their heartbeats. A node that does not even receive its own heartbeats has no contact: it can't know which others are away, so their states do not change.
+// Determines which nodes are alive by their heartbeats. A node that does not even receive its own heartbeats has no contact: it can't know which others are down, so their states do not change.
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
 /** Silence after which others take over a node's targets and rule groups. */
-export const silentMs = 5_000
+export const unresponsiveMs = 5_000
 /** The silence after which a node's replicas of shards are replaced by new ones on other nodes. */
 export const lostMs = 60_000
-const cutOffMs = 3_000
+const partitionedMs = 3_000
 /** The number of a node's latest heartbeats by which its clock is judged: servers that hang may delay some for a long time, and then deliver all together. */
 const skewHeartbeats = 30
 const skewHeartbeatsMin = 5
@@ -38,8 +38,8 @@ export class Liveness {
   readonly #heard = new Map<number, Heard>()
   /** By shard: when another node last took itself for the leader. */
   readonly #claimedMs: number[] = []
-  /** Since when this node has been cut off; null: it is not. */
-  #cutOffMs: number | null = null
+  /** Since when this node has been partitioned; null: it is not. */
+  #partitionedMs: number | null = null
   /** Silence before this moment says nothing: this node was not listening. */
   #listeningMs: number
   /** By how much the wall clock is ahead of the monotonic one. */
@@ -58,35 +58,35 @@ export class Liveness {
     // this node's clock was set, so the differences to other clocks are no longer right
     if (Math.abs(leadMs - this.#leadMs) > clockOffMs) for (const heard of this.#heard.values()) heard.skewsMs = []
     this.#leadMs = leadMs
-    if (heartbeat.number === this.#own && this.isCutOff) {
+    if (heartbeat.number === this.#own && this.isPartitioned) {
       this.#listeningMs = nowMs
-      this.#cutOffMs = null
+      this.#partitionedMs = null
     }
     const before = this.#heard.get(heartbeat.number)
     const skewsMs = [...(before?.skewsMs ?? []), heartbeat.wallMs - this.#clock.nowMs()].slice(-skewHeartbeats)
-    const sinceMs = before !== undefined && nowMs - before.atMs <= cutOffMs ? before.sinceMs : nowMs
+    const sinceMs = before !== undefined && nowMs - before.atMs <= partitionedMs ? before.sinceMs : nowMs
     this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs, skewsMs })
     if (heartbeat.number !== this.#own) for (const shard of heartbeat.firsts ?? []) this.#claimedMs[shard] = nowMs
   }
 
-  get isCutOff(): boolean {
-    if (this.#cutOffMs !== null) return true
+  get isPartitioned(): boolean {
+    if (this.#partitionedMs !== null) return true
     const heardMs = this.#heard.get(this.#own)?.atMs ?? this.#startMs
-    if (this.#clock.monotonicMs() - Math.max(heardMs, this.#listeningMs) <= cutOffMs) return false
-    this.#cutOffMs = heardMs
+    if (this.#clock.monotonicMs() - Math.max(heardMs, this.#listeningMs) <= partitionedMs) return false
+    this.#partitionedMs = heardMs
     return true
   }
 
   /** How long this node has been listening without a gap. */
   get hearingMs(): number {
-    return this.isCutOff ? 0 : this.#clock.monotonicMs() - this.#listeningMs
+    return this.isPartitioned ? 0 : this.#clock.monotonicMs() - this.#listeningMs
   }
 
   /** For how long a node's heartbeats have come without a gap of some seconds; 0 during a gap. */
   steadyMs(node: number): number {
     const heard = this.#heard.get(node)
     const nowMs = this.#clock.monotonicMs()
-    return heard === undefined || nowMs - heard.atMs > cutOffMs ? 0 : nowMs - heard.sinceMs
+    return heard === undefined || nowMs - heard.atMs > partitionedMs ? 0 : nowMs - heard.sinceMs
   }
 
   /** The time since this node last heard another one take itself for the leader of a shard. */
@@ -116,7 +116,7 @@ export class Liveness {
 
   /** Whether this node's wall clock is wrong: at least two other nodes have contact, and agree on another time. */
   get isClockOff(): boolean {
-    const others = [...this.#heard.keys()].filter((node) => node !== this.#own && this.silenceMs(node) <= silentMs)
+    const others = [...this.#heard.keys()].filter((node) => node !== this.#own && this.sinceHeartbeatMs(node) <= unresponsiveMs)
     const skewsMs = others.map((node) => this.skewMs(node))
     const [leastMs, mostMs] = [smallest(skewsMs), largest(skewsMs)]
     return skewsMs.length > 1 && (leastMs > clockOffMs || mostMs < -clockOffMs) && mostMs - leastMs < clockOffMs
@@ -128,15 +128,15 @@ export class Liveness {
     return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.skewMs(node)
   }
 
-  /** For how long a node has shown no sign of work: it is silent, or shuts down. */
+  /** For how long a node has shown no sign of work: it is unresponsive, or shuts down. */
   idleMs(node: number): number {
-    return node === this.#own ? 0 : this.silenceMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
+    return node === this.#own ? 0 : this.sinceHeartbeatMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
   }
 
-  /** Milliseconds a node has been silent while this one listened. */
-  silenceMs(node: number): number {
+  /** Milliseconds a node has been unresponsive while this one listened. */
+  sinceHeartbeatMs(node: number): number {
     if (node === this.#own) return 0
-    const untilMs = this.isCutOff ? this.#cutOffMs! : this.#clock.monotonicMs()
+    const untilMs = this.isPartitioned ? this.#partitionedMs! : this.#clock.monotonicMs()
     return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs))
   }
 }

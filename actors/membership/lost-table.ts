@@ -7,15 +7,17 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
 
 /**
- * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `silent`: the members that
+ * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `unresponsive`: the members that
  * do not answer. `groups`: for each member without the table, the members with which it has contact.
  */
-export type FindOthers = () => Promise<Readonly<{ hearing: number; silent: readonly number[]; groups: readonly (readonly number[])[] }>>
+export type FindOthers = () => Promise<
+  Readonly<{ hearing: number; unresponsive: readonly number[]; groups: readonly (readonly number[])[] }>
+>
 
 /** How often, in heartbeats, the table is requested from the servers while there is no problem. */
 const lookEvery = 3
 /** How long to wait for members that do not answer. */
-const silentMsMax = 15_000
+const unresponsiveMsMax = 15_000
 const heardMsMax = 5_000
 
 export class LostTable {
@@ -78,13 +80,13 @@ export class LostTable {
     if (!this.#isTold) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore
     this.#isTold = true
     if (this.others === null) return
-    const { hearing, silent, groups } = await this.others()
+    const { hearing, unresponsive, groups } = await this.others()
     const nowMs = this.#clock.monotonicMs()
     const { here } = this
     // of several groups of members on servers without a table, the largest restores it
     const isElsewhere = hearing > 0 || groups.some((group) => !group.includes(this.#own) && isBefore(group, here))
     if (isElsewhere) this.#elsewhereMs = nowMs
-    if (isElsewhere || !here.includes(this.#own) || (silent.length > 0 && nowMs - this.#elsewhereMs < silentMsMax)) return
+    if (isElsewhere || !here.includes(this.#own) || (unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax)) return
     // another node may have restored it meanwhile
     if (!localTable.isMissing) return
     const table = localTable.table!

@@ -37,7 +37,7 @@ export interface Membership {
   readonly version: number
   readonly work: WorkShare
   /** Whether this node receives no heartbeats over the servers, not even its own. */
-  readonly isCutOff: boolean
+  readonly isPartitioned: boolean
   /** Whether an earlier member knows that this node has joined (admission.ts). */
   readonly isAdmitted: boolean
   /** For how long this node has had contact to the hive without interruption. */
@@ -52,10 +52,10 @@ export interface Membership {
   unseenBy?(jobs: () => readonly string[]): void
   /** Called when this node ends its scrapes and rules for good, so that others need not wait until the whole shutdown is over. */
   endWork?(): void
-  /** False once a node has been silent for some seconds. While this node itself is cut off, the answers stay as they were. */
+  /** False once a node has been unresponsive for some seconds. While this node itself is partitioned, the answers stay as they were. */
   isAlive(node: number): boolean
-  /** For how many ms a node has been silent. */
-  silenceMs(node: number): number
+  /** For how many ms a node has been unresponsive. */
+  sinceHeartbeatMs(node: number): number
   /** Whether another living node may still take itself for the leader of a shard, and answer queries without a look at the end of the log. */
   isClaimed(shard: number): boolean
   /** The time since this node last heard such a claim. */

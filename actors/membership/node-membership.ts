@@ -10,7 +10,7 @@ import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../.
 import { Admission } from './admission.ts'
 import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
-import { Liveness, lostMs, silentMs, type Heartbeat } from './liveness.ts'
+import { Liveness, lostMs, unresponsiveMs, type Heartbeat } from './liveness.ts'
 import { leaderOf, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
@@ -41,7 +41,7 @@ export class NodeMembership implements Membership {
   readonly #handlers = new Set<() => void>()
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
-  readonly #silent = new Set<number>()
+  readonly #unresponsive = new Set<number>()
   #weights: () => readonly number[] = () => []
   #unseen: () => readonly string[] = () => []
   /** The result of `#there` when the work was last shared out. */
@@ -100,8 +100,8 @@ export class NodeMembership implements Membership {
     return this.table.revision
   }
 
-  get isCutOff(): boolean {
-    return this.#liveness.isCutOff || this.#localTable.isMissing
+  get isPartitioned(): boolean {
+    return this.#liveness.isPartitioned || this.#localTable.isMissing
   }
 
   get isAdmitted(): boolean {
@@ -109,11 +109,11 @@ export class NodeMembership implements Membership {
   }
 
   /** Whether the servers do not answer about logs. A server that has lost the others does not, but still passes on messages of the nodes connected to it. */
-  isLogSilent: () => boolean = () => false
+  isLogUnresponsive: () => boolean = () => false
 
   /** Whether this node may lack samples that other nodes write. */
   get isApart(): boolean {
-    return this.isCutOff || this.isLogSilent()
+    return this.isPartitioned || this.isLogUnresponsive()
   }
 
   get hearingMs(): number {
@@ -137,15 +137,15 @@ export class NodeMembership implements Membership {
   }
 
   isAlive(node: number): boolean {
-    return this.silenceMs(node) <= silentMs
+    return this.sinceHeartbeatMs(node) <= unresponsiveMs
   }
 
-  silenceMs(node: number): number {
-    return this.#liveness.silenceMs(node)
+  sinceHeartbeatMs(node: number): number {
+    return this.#liveness.sinceHeartbeatMs(node)
   }
 
   isClaimed(shard: number): boolean {
-    if (this.isCutOff) return false
+    if (this.isPartitioned) return false
     const { nodes, rows } = this.table
     const claims = (node: number): boolean => this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
@@ -226,7 +226,7 @@ export class NodeMembership implements Membership {
     const { clock } = this.#deps
     const isLast = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
     while (nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
-      // servers that are away are asked again
+      // servers that are down are asked again
       await this.drain(this.number).catch(() => {})
       await clock.sleep(heartbeatEveryMs)
     }
@@ -274,7 +274,7 @@ export class NodeMembership implements Membership {
     if (this.#stopped) return
     this.#tell()
     this.#lookAround()
-    this.#admission.look(this.table, (node) => this.silenceMs(node))
+    this.#admission.look(this.table, (node) => this.sinceHeartbeatMs(node))
     void this.#lost.look()
     void this.#unreached.look(this)
     void this.#tellAddress()
@@ -335,14 +335,14 @@ export class NodeMembership implements Membership {
   }
 
   #works(node: number): boolean {
-    return !this.#unreached.has(node) && this.#liveness.idleMs(node) <= silentMs
+    return !this.#unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
   }
 
   #changed(): void {
     const { table } = this
     this.#alive = this.#there()
-    this.#admission.look(table, (node) => this.silenceMs(node))
-    this.#tellSilent()
+    this.#admission.look(table, (node) => this.sinceHeartbeatMs(node))
+    this.#logUnresponsive()
     this.#announceLeadership()
     const shared = this.#shared
     const isOff = shared !== this.#configuration
@@ -359,7 +359,7 @@ export class NodeMembership implements Membership {
         const idleMs = node === 0 ? 0 : this.#liveness.idleMs(node)
         if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
         const nowMs = this.#deps.clock.nowMs()
-        // the silent node may have ended while this one was suspended and received nothing
+        // the unresponsive node may have ended while this one was suspended and received nothing
         const lastSignMs = this.#liveness.lastSignMs(node)
         return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
       },
@@ -393,16 +393,16 @@ export class NodeMembership implements Membership {
   }
 
   /** Logs which nodes have stopped or resumed sending heartbeats. A node without contact can't know this. */
-  #tellSilent(): void {
-    if (this.isCutOff) return
+  #logUnresponsive(): void {
+    if (this.isPartitioned) return
     for (const { number, name, state } of this.table.nodes) {
-      const isSilent = state !== 'left' && !this.isAlive(number)
-      if (isSilent === this.#silent.has(number)) continue
-      if (isSilent) {
-        this.#silent.add(number)
+      const isUnresponsive = state !== 'left' && !this.isAlive(number)
+      if (isUnresponsive === this.#unresponsive.has(number)) continue
+      if (isUnresponsive) {
+        this.#unresponsive.add(number)
         this.#deps.logger.warn({ node: name }, 'A node of the hive is silent: others do its work')
       } else {
-        this.#silent.delete(number)
+        this.#unresponsive.delete(number)
         if (state !== 'left') this.#deps.logger.info({ node: name }, 'A node of the hive has contact again')
       }
     }
@@ -418,14 +418,14 @@ export class NodeMembership implements Membership {
         : null
     if (change(this.table) === null) return
     this.#telling = true
-    // servers that are away are asked again with the next heartbeat
+    // servers that are down are asked again with the next heartbeat
     await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
     this.#telling = false
   }
 
-  /** A node that was cut off together with its server has heard its own heartbeats, and takes all others for lost until their heartbeats arrive. */
+  /** A node that was partitioned together with its server has heard its own heartbeats, and takes all others for lost until their heartbeats arrive. */
   get #mayPlan(): boolean {
-    return !this.isCutOff && this.isAdmitted && this.#localTable.answeringMs >= listenMs
+    return !this.isPartitioned && this.isAdmitted && this.#localTable.answeringMs >= listenMs
   }
 
   async #plan(): Promise<void> {
@@ -433,7 +433,7 @@ export class NodeMembership implements Membership {
     const planner = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
     if (this.#planning || !this.#mayPlan || planner?.number !== this.number) return
     const nowMs = this.#deps.clock.monotonicMs()
-    const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.silenceMs(number) <= lostMs ? 1 : 0)).join('')
+    const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.sinceHeartbeatMs(number) <= lostMs ? 1 : 0)).join('')
     if (this.#settled?.table === table && this.#settled.there === there && nowMs < this.#settled.untilMs) return
     if (this.#next(table) === null) {
       this.#settled = { table, there, untilMs: nowMs + levelEveryMs }
@@ -443,8 +443,8 @@ export class NodeMembership implements Membership {
     try {
       await this.#localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
     } catch (thrown) {
-      const isAway = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-      if (!isAway) this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
+      const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+      if (!isUnavailable) this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
     } finally {
       this.#planning = false
     }
@@ -452,7 +452,7 @@ export class NodeMembership implements Membership {
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const isThere = (node: number): boolean => this.#liveness.silenceMs(node) <= lostMs
+    const isThere = (node: number): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
     const rows = planPartial(table, planShards(table, isThere), (node) => this.isAlive(node), isThere)
     const work = planWork(table, (node) => this.isAlive(node), this.#weights())
     const holds = (node: number): boolean =>

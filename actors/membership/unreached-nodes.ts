@@ -3,7 +3,7 @@
 // split, and do the work as well; this does less harm than alerts that nobody evaluates.
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { silentMs } from './liveness.ts'
+import { unresponsiveMs } from './liveness.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Membership } from './membership.ts'
 
@@ -14,7 +14,7 @@ export class UnreachedNodes {
   readonly #logger: Logger
   /** By node: the start of the first request in a row that it has not answered. */
   readonly #failingSinceMs = new Map<number, number>()
-  readonly #away = new Set<number>()
+  readonly #down = new Set<number>()
   #isLooking = false
 
   constructor(clock: Clock, logger: Logger) {
@@ -24,29 +24,29 @@ export class UnreachedNodes {
 
   /** Whether others do the work of a node. When the servers are back, this holds until a heartbeat of the node arrives. */
   has(node: number): boolean {
-    return this.#away.has(node)
+    return this.#down.has(node)
   }
 
   hear(node: number): void {
     this.#failingSinceMs.delete(node)
-    this.#away.delete(node)
+    this.#down.delete(node)
   }
 
   /** To be called with every heartbeat. */
-  async look(membership: Pick<Membership, 'isCutOff' | 'table'>): Promise<void> {
-    if (this.#isLooking || this.others === null || !membership.isCutOff) return
+  async look(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
+    if (this.#isLooking || this.others === null || !membership.isPartitioned) return
     this.#isLooking = true
     const startMs = this.#clock.monotonicMs()
-    const { hearing, silent } = await this.others().finally(() => (this.#isLooking = false))
+    const { hearing, unresponsive } = await this.others().finally(() => (this.#isLooking = false))
     // heartbeats may have come meanwhile
-    if (!membership.isCutOff) return
+    if (!membership.isPartitioned) return
     const nodes = membership.table.nodes.filter(({ state }) => state !== 'left')
-    const mayTakeOver = hearing === 0 && 2 * silent.length <= nodes.length
+    const mayTakeOver = hearing === 0 && 2 * unresponsive.length <= nodes.length
     for (const { number, name } of nodes) {
-      if (hearing > 0 || !silent.includes(number)) this.hear(number)
+      if (hearing > 0 || !unresponsive.includes(number)) this.hear(number)
       else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)
-      else if (mayTakeOver && !this.has(number) && this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > silentMs) {
-        this.#away.add(number)
+      else if (mayTakeOver && !this.has(number) && this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > unresponsiveMs) {
+        this.#down.add(number)
         this.#logger.warn({ node: name }, 'The servers of the hive are away, and a node does not answer: others do its work')
       }
     }

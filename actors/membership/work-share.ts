@@ -1,4 +1,4 @@
-// Determines this node's slots of work: those that the table assigns to it, and some of nodes that are away or use another configuration: exactly one other node
+// Determines this node's slots of work: those that the table assigns to it, and some of nodes that are down or use another configuration: exactly one other node
 // replaces the node of each slot. A slot that moves to another node is kept for a short time: a target scraped twice does no harm, one not scraped leaves a gap.
 import type { Clock } from '../../src/ports/clock.ts'
 import { slotOf, standIn } from '../../cluster/placement/plan-work.ts'
@@ -21,7 +21,7 @@ export class OwnWork implements WorkShare {
   readonly #leaving = new Map<number, number>()
   /** For each slot, when this node got it, by the monotonic and the wall clock. */
   readonly #came = new Map<number, Readonly<{ atMs: number; wallMs: number }>>()
-  /** For each slot of a silent node, since when that node has been silent. Cleared when the work has begun. */
+  /** For each slot of an unresponsive node, since when that node has been unresponsive. Cleared when the work has begun. */
   readonly #missed = new Map<number, number>()
   #sharing: readonly number[] = []
   /** By job that some nodes cannot discover: the other nodes, which share its targets. */
@@ -80,9 +80,9 @@ export class OwnWork implements WorkShare {
 
   /**
    * @param sharing this node and the others that work with the same configuration.
-   * @param silentFromMs the wall time since which a node has been silent; Infinity if it is not.
+   * @param unresponsiveFromMs the wall time since which a node has been unresponsive; Infinity if it is not.
    */
-  update(slots: readonly number[], sharing: readonly number[], silentFromMs: (node: number) => number = () => Infinity): void {
+  update(slots: readonly number[], sharing: readonly number[], unresponsiveFromMs: (node: number) => number = () => Infinity): void {
     const own = new Set<number>()
     const there = new Set(sharing)
     slots.forEach((node, slot) => {
@@ -98,7 +98,7 @@ export class OwnWork implements WorkShare {
       if (this.#leaving.delete(slot) || this.#own.has(slot)) continue
       changed = true
       this.#came.set(slot, { atMs: nowMs, wallMs: this.#clock.nowMs() })
-      const missedFromMs = silentFromMs(this.#slots[slot] ?? 0)
+      const missedFromMs = unresponsiveFromMs(this.#slots[slot] ?? 0)
       if (missedFromMs < Infinity) this.#missed.set(slot, missedFromMs)
     }
     this.#slots = slots

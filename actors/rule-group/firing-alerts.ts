@@ -29,7 +29,7 @@ export class FiringAlerts {
   #sweptMs: number
   /** Grows with every update. */
   changes = 0
-  /** Called when this node has learned of alerts that were sent while it was away. */
+  /** Called when this node has learned of alerts that were sent while it was down. */
   onRecall: () => void = () => {}
 
   constructor(bus: Bus, clock: Clock) {

@@ -25,9 +25,9 @@ export function patientQuery(query: QueryFunction, clock: Clock, isWhole = false
         if (signal.aborted || nowMs - failingSinceMs > patienceMs) return found
       } catch (thrown) {
         const nowMs = clock.monotonicMs()
-        const isAway = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-        if (isAway) failingSinceMs = Math.min(failingSinceMs, nowMs)
-        if (!isAway || signal.aborted || nowMs - failingSinceMs > patienceMs) throw thrown
+        const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+        if (isUnavailable) failingSinceMs = Math.min(failingSinceMs, nowMs)
+        if (!isUnavailable || signal.aborted || nowMs - failingSinceMs > patienceMs) throw thrown
       }
       await clock.sleep(againMs)
     }

@@ -1,4 +1,4 @@
-// A node forgets the firing alerts (firing-alerts.ts) when it ends, and misses the updates while it is away. So one node stores them on the NATS servers, and a
+// A node forgets the firing alerts (firing-alerts.ts) when it ends, and misses the updates while it is down. So one node stores them on the NATS servers, and a
 // node that returns reads them. It can then continue these alerts even if all other nodes are gone, together with the series ALERTS.
 import type { VersionedValue } from '../../cluster/ports.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
@@ -10,7 +10,7 @@ import type { FiringAlerts, RuleAlerts } from './firing-alerts.ts'
 export type StoredAlertsDependencies = Readonly<{
   firing: Pick<FiringAlerts, 'all' | 'changes' | 'recall'>
   value: VersionedValue
-  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isCutOff' | 'hearingMs'>
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned' | 'hearingMs'>
   clock: Clock
 }>
 
@@ -42,14 +42,14 @@ export class StoredAlerts {
     const nowMs = clock.monotonicMs()
     try {
       // a node that has had contact since its last read has heard of everything that is stored
-      if (!membership.isCutOff && nowMs - this.#readMs > membership.hearingMs + 1) {
+      if (!membership.isPartitioned && nowMs - this.#readMs > membership.hearingMs + 1) {
         firing.recall(await this.#read())
         this.#readMs = nowMs
       }
       if (!this.#isWriter) this.#stored = null
       else if (nowMs >= this.#pausedUntilMs) await this.#write()
     } catch (thrown) {
-      // the servers are away or full, which the writers of samples report: the next look tries again
+      // the servers are down or full, which the writers of samples report: the next look tries again
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
     if (!this.#stopped) this.#timer = clock.after(lookEveryMs, () => void this.#look())
@@ -59,7 +59,7 @@ export class StoredAlerts {
   get #isWriter(): boolean {
     const { membership } = this.#deps
     const first = membership.table.nodes.find(({ number, state }) => state !== 'left' && membership.isAlive(number))
-    return !this.#stopped && !membership.isCutOff && first?.number === membership.number
+    return !this.#stopped && !membership.isPartitioned && first?.number === membership.number
   }
 
   async #read(): Promise<RuleAlerts[]> {

@@ -1,5 +1,5 @@
 // Delivers the records of one shard in order, from an offset on, until cancelled. Records are requested in portions. One portion is always open, so that new
-// records arrive immediately. If a message is missing, the servers are silent or the connection was lost, a new consumer continues from the last record.
+// records arrive immediately. If a message is missing, the servers are unresponsive or the connection was lost, a new consumer continues from the last record.
 //
 //   look ──▶ create a consumer ──▶ request a portion ◀──▶ records …      gap, silence, reconnection: look again
 //     └─ the next record no longer exists ──▶ failed
@@ -31,7 +31,7 @@ export type FeedOptions = Readonly<{
 }>
 
 const heartbeatMs = 2000
-const silentMsMax = 5000
+const unresponsiveMsMax = 5000
 /** If a stored record does not arrive within this time, the consumer is replaced, because its server may have failed. The time doubles with each attempt. */
 const missingMsMin = 1500
 const missingMsMost = 20_000
@@ -189,8 +189,8 @@ export class Feed {
       // a server that has not caught up with the others sends heartbeats but no records: a new consumer may be at another server
       const isMissing = round.left > 0 && this.#next === next && this.#options.end() >= next
       round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : lookEveryMs) : 0
-      const isSilent = nowMs - round.heardMs >= silentMsMax
-      if (round.left === 0 || (!isSilent && round.missingMs < this.#missingMsMax)) return this.#listen(round)
+      const isUnresponsive = nowMs - round.heardMs >= unresponsiveMsMax
+      if (round.left === 0 || (!isUnresponsive && round.missingMs < this.#missingMsMax)) return this.#listen(round)
       this.#missingMsMax = Math.min(missingMsMost, this.#missingMsMax * 2)
       this.#begin()
     })

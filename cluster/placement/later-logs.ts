@@ -11,11 +11,11 @@ export function withNewLog(row: TableRow, node: number, lost: number, next: Late
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
 }
 
-/** The replica that the newest log began with is lost or away: the log now begins with the replica of `node`, which has fewer records. */
+/** The replica that the newest log began with is lost or down: the log now begins with the replica of `node`, which has fewer records. */
 export function withBase(row: TableRow, node: number, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
   const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged } = row.logs!.at(-1)!
-  const away = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
+  const down = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
   return {
     ...row,
     logs: row.logs!.with(-1, {
@@ -23,7 +23,7 @@ export function withBase(row: TableRow, node: number, { first, base, gone, owed 
       base,
       gone: before === undefined || gone === undefined ? (gone ?? before) : sumOf([before, gone]),
       owed: owed === undefined ? owedBefore : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
-      stray: away.length === 0 ? undefined : { nodes: away, base: Math.max(baseBefore, diverged?.base ?? 0) },
+      stray: down.length === 0 ? undefined : { nodes: down, base: Math.max(baseBefore, diverged?.base ?? 0) },
     }),
   }
 }
@@ -99,7 +99,7 @@ export function owes({ logs = [] }: TableRow, node: number): boolean {
   return logs.some(({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true)
 }
 
-/** Samples of a shard from before this time may still be on their way from a replica of a lost log; -Infinity: none are. Nobody waits for silent nodes that have left. */
+/** Samples of a shard from before this time may still be on their way from a replica of a lost log; -Infinity: none are. Nobody waits for unresponsive nodes that have left. */
 export function owedUntilMs(
   hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: number): boolean }>,
   shard: number,

@@ -3,8 +3,8 @@
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 
 /**
- * @param isAlive false for nodes that have been silent for some seconds.
- * @param isThere false for nodes that have been silent for longer. If all in-sync replicas are on such nodes and these are being drained, they will not return:
+ * @param isAlive false for nodes that have been unresponsive for some seconds.
+ * @param isThere false for nodes that have been unresponsive for longer. If all in-sync replicas are on such nodes and these are being drained, they will not return:
  * then the partial replica is the only one left, and is considered in-sync.
  * @returns the rows; the same array if there is nothing to do.
  */
@@ -26,7 +26,7 @@ export function planPartial(
     const { ready, partial = [] } = row
     const kept = partial.filter(isHost)
     if (ready.length === 0) return row
-    // A node itself drops its partial replica when a node with an in-sync one answers. A silent node may have records that the servers have lost since.
+    // A node itself drops its partial replica when a node with an in-sync one answers. An unresponsive node may have records that the servers have lost since.
     const named = partial.filter((node) => remaining.has(node))
     if (ready.some(isAlive)) return named.length === partial.length ? row : withPartial(row, named)
     if (kept.length > 0 && !ready.some((node) => members.has(node) || isThere(node)))

@@ -6,7 +6,7 @@ import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.t
 const learningMax = 2
 
 /**
- * @param isThere false for nodes that have been silent for so long that their replicas are replaced by new ones on other nodes.
+ * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones on other nodes.
  * @returns the rows; the same array if there is nothing to do.
  */
 export function planShards(table: ClusterTable, isThere: (node: number) => boolean): readonly TableRow[] {
@@ -47,7 +47,7 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
     const inSync = row.ready.filter(isHost)
     if (inSync.length + row.learning.length < replicas) {
-      // if all nodes with an in-sync replica are away, there is no source for a replica, and waiting learners would only block others
+      // if all nodes with an in-sync replica are down, there is no source for a replica, and waiting learners would only block others
       const node = row.ready.some(isThere) ? placeFor(row, hosts) : undefined
       if (node !== undefined) row = learn(row, node)
     } else if (inSync.length >= replicas && row.ready.length > replicas) {

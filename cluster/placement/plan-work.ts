@@ -14,7 +14,7 @@ export function slotOf(key: string, slots: number): number {
   return (hash >>> 0) % slots
 }
 
-/** The node that takes over a slot whose own node is away. All nodes that see the same ones alive choose the same one. 0 = there is none. */
+/** The node that takes over a slot whose own node is down. All nodes that see the same ones alive choose the same one. 0 = there is none. */
 export function standIn(slot: number, nodes: readonly number[]): number {
   let best = 0
   let highest = -1
@@ -49,7 +49,7 @@ export function workShares(table: ClusterTable, weights: readonly number[]): Rea
 
 /**
  * Moves slots of absent nodes to others, and balances the load. Slots move only if necessary.
- * @param isAlive false for nodes that have been silent for some seconds.
+ * @param isAlive false for nodes that have been unresponsive for some seconds.
  * @param weights how much work each slot has. Every slot counts a little more, so that those without any spread too.
  * @returns the slots' nodes; the same array if there is nothing to do.
  */

@@ -29,7 +29,7 @@ export interface SimulatedNats {
   /** Cuts a node's server off from the other servers, or lets it back. That server stores nothing, but still returns the node's own messages to it. */
   cutServer(node: string, cut: boolean): void
   /** Makes all servers, or most of them, unavailable: no request is answered. */
-  away(away: boolean): void
+  setDown(isDown: boolean): void
   /** Stops the leader of a shard's stream, or of the table if `shard` is null: there are no answers for this time. Its last messages may or may not be stored. */
   loseLeader(shard: number | null, forMs: number): void
   /**
@@ -88,9 +88,9 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const moved = new Set<string>()
   const connections = new Map<string, SimulatedConnection & { store: Store; turn(connected: boolean): void }>()
   const cuts = new Set<string>()
-  let allAway = false
+  let allDown = false
   const cutServers = new Set<string>()
-  const hasServer = (node: string): boolean => !allAway && !cuts.has(node)
+  const hasServer = (node: string): boolean => !allDown && !cuts.has(node)
   const connected = (node: string): boolean => hasServer(node) && !cutServers.has(node)
   const wake = (): void => {
     for (const { all } of stores) for (const one of all) one.changed()
@@ -178,8 +178,8 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       else cutServers.delete(node)
       turn()
     },
-    away(away) {
-      allAway = away
+    setDown(isDown) {
+      allDown = isDown
       turn()
     },
     loseLeader(shard, forMs) {

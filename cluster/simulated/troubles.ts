@@ -1,4 +1,4 @@
-// What happens to the servers of a simulated hive, drawn from a seed: nodes cut off from them, leaders that die, all of them away, streams that are full.
+// What happens to the servers of a simulated hive, drawn from a seed: nodes partitioned from them, leaders that die, all of them down, streams that are full.
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { SimulatedNats } from './nats.ts'
@@ -40,8 +40,8 @@ export function disturb({ nats, clock, rng, nodes, shards, quietMsMax, troubleMs
       }
       case 3:
         onTrouble(`all servers are away for ${lastingMs} ms`)
-        nats.away(true)
-        return () => nats.away(false)
+        nats.setDown(true)
+        return () => nats.setDown(false)
       default:
         onTrouble(`shard ${shard} is full`)
         nats.limit(shard, 0)

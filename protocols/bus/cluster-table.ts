@@ -32,7 +32,7 @@ export type ClusterNode = Readonly<{
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
 /** Nodes that may have samples from before `toMs` which the replica that a log began with lacks. A node is listed until it has written them to the log. */
 export type OwedSamples = Readonly<{ nodes: readonly number[]; toMs: number }>
-/** Nodes whose replicas began a log after the record `base`, and were away when it was continued from a replica with fewer records. */
+/** Nodes whose replicas began a log after the record `base`, and were down when it was continued from a replica with fewer records. */
 export type DivergedReplicas = Readonly<{ nodes: readonly number[]; base: number }>
 /** A log that has replaced a lost one: it begins at offset `first`, and continues a replica whose last record had the offset `base` in the log before. */
 export type LaterLog = Readonly<{

@@ -72,7 +72,7 @@ export const questions = {
   pauseTargets: channel<Pause, readonly ActiveTarget[]>('scrape.pause'),
   /** Pauses a rule group in the same way. */
   pauseGroup: channel<Pause, readonly RuleGroupStatus[]>('rules.pause'),
-  /** The pauses that a node knows, for one that was away when they were ordered. */
+  /** The pauses that a node knows, for one that was down when they were ordered. */
   pauses: channel<null, readonly Pause[]>('pauses'),
   /** Only members of a hive answer. */
   shardReplicas: channel<null, readonly ReplicaStatus[]>('hive.copies'),

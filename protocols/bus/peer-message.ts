@@ -1,4 +1,4 @@
-// Requests between the nodes of a hive over HTTP, for data that is large or needed while NATS is away: parts of queries, and files of shards that
+// Requests between the nodes of a hive over HTTP, for data that is large or needed while NATS is down: parts of queries, and files of shards that
 // are copied. Requests and answers are msgpack, columns in binary.
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
@@ -44,7 +44,7 @@ export type PeerRequest =
 
 /** The state of the hive as a node knows it. */
 export type PeerView = Readonly<{
-  /** Whether the node is cut off from the NATS servers. */
+  /** Whether the node is partitioned from the NATS servers. */
   isCutOff: boolean
   /** By shard of the request: last offset that some query may have seen already. */
   ends: readonly number[]
@@ -70,7 +70,7 @@ export type PeerView = Readonly<{
   table: Uint8Array | null
 }>
 
-/** Names a record that its writer spools while the log is away. */
+/** Names a record that its writer spools while the log is down. */
 export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: number }>
 
 /**

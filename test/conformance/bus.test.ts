@@ -90,7 +90,7 @@ busConformance('simulated servers', async () => {
   return { a: nats.connect('a').bus, b: nats.connect('b').bus, ...onClock(clock) }
 })
 
-it('simulated servers: a node that is cut off hears nothing and is not asked, until it is back', async () => {
+it('simulated servers: a node that is partitioned hears nothing and is not asked, until it is back', async () => {
   const clock = simulatedClock()
   const { run } = onClock(clock)
   const nats = simulatedNats(clock, seededRng(1))

@@ -23,7 +23,7 @@ describe.skipIf(process.env['CONTAINERS'] !== '1')(
       return answer?.status === 200 ? JSON.parse(answer.text).data : null
     }
 
-    it('loses nothing that was acknowledged when a node is cut off and another one dies', async () => {
+    it('loses nothing that was acknowledged when a node is partitioned and another one dies', async () => {
       const startMs = Date.now() - 600_000
       const steps = []
       /** A sample of each series, to that node. Whether it was acknowledged: otherwise it may be there or not. */

@@ -109,7 +109,7 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
     expect(since.filter(({ name, isOver }) => !isOver && name.startsWith('gone'))).toEqual([])
   }, 180_000)
 
-  it('warns on the one of two nodes that is cut off from NATS and the other', async () => {
+  it('warns on the one of two nodes that is partitioned from NATS and the other', async () => {
     const nats = await startNats()
     const ports = [await freePort(), await freePort()]
     const relays = await Promise.all([...ports, Number(new URL(nats.url).port)].map(relay))

@@ -14,7 +14,7 @@ const lines = 10
 const intervalMs = 15_000
 const writerCount = 4
 const seriesOfWriter = 50
-/** How long the servers of the hive are away, in part and altogether. */
+/** How long the servers of the hive are down, in part and altogether. */
 const awayMs = Number(process.env['AWAY_SECONDS'] ?? 120) * 1000
 
 const config = (by: string, targets: Targets, alerts: AlertNotes): string => `

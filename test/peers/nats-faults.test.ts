@@ -138,7 +138,7 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
     }
   })
 
-  it('three servers: the leader is killed, then two of three are away', async () => {
+  it('three servers: the leader is killed, then two of three are down', async () => {
     const nats = await startNats({ servers: 3 })
     const hive = newHive()
     const stream = hiveNames(hive).logStream(shard)

@@ -1,4 +1,4 @@
-// A second fault while the NATS servers are away. A replica that has missed spooled records gets them later, and says so until then. The work of a dead node goes on.
+// A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
@@ -21,7 +21,7 @@ const troubles = {
 it.each(Object.keys(troubles))('no answer lacks a spooled sample silently after each node %s', { timeout: 120_000 }, async (trouble) => {
   const { world, workload } = await runningHive(7, names, 2_400_000)
   await world.clock.advance(20_000)
-  world.nats.away(true)
+  world.nats.setDown(true)
   await world.clock.advance(20_000)
   const read = async ({ storage }) => {
     const beganMs = world.clock.monotonicMs()
@@ -63,7 +63,7 @@ it.each(names)('other nodes scrape and alert for node %s, which dies together wi
     await world.clock.advance(2_000)
   }
   await world.clock.advance(40_000)
-  world.nats.away(true)
+  world.nats.setDown(true)
   world.crash(dying)
   await world.clock.advance(70_000)
   const lateMs = world.clock.monotonicMs() - 10_000

@@ -1,4 +1,4 @@
-// Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is cut off or drained, the table becomes even again, every shard
+// Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is partitioned or drained, the table becomes even again, every shard
 // keeps an in-sync replica, and every slot of work is exactly one node's in the end.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
@@ -146,13 +146,13 @@ it(`${runs} seeds: whatever happens, the hive becomes even again`, async () => {
         nats.cut(name, true)
         clock.after(rng.below(90_000), () => nats.cut(name, false))
       } else if (what === 3) {
-        nats.away(true)
-        clock.after(rng.below(30_000), () => nats.away(false))
+        nats.setDown(true)
+        clock.after(rng.below(30_000), () => nats.setDown(false))
       }
       await clock.advance(rng.below(100_000))
       for (const { node } of nodes.values()) for (const { ready } of node.table.rows) expect(ready.length).toBeGreaterThan(0)
     }
-    nats.away(false)
+    nats.setDown(false)
     for (const name of names) {
       nats.cut(name, false)
       if (!nodes.has(name)) await start(name)

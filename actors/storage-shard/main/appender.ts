@@ -23,7 +23,7 @@ import { counted } from '../shared/counts.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import { decodeWriteBatch, markClockCheck, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 
-/** A log, or a wrapper that spools records while the log is away. `spooled`: the record is durable, and is appended to the log later. */
+/** A log, or a wrapper that spools records while the log is down. `spooled`: the record is durable, and is appended to the log later. */
 export interface RecordLog {
   append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'spooled' }>>
 }
@@ -432,7 +432,7 @@ export class LogAppender implements Appender {
       return
     }
     outbox.waiting.set(offset, waiter)
-    if (outbox.isSilent) this.#letGo(waiter)
+    if (outbox.isUnresponsive) this.#letGo(waiter)
     if (!this.#sweeping) this.#sweepLater()
   }
 
@@ -463,7 +463,7 @@ export class LogAppender implements Appender {
    */
   applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial = false): void {
     const outbox = this.#outboxes[shard]!
-    outbox.isSilent = false
+    outbox.isUnresponsive = false
     if (isPartial) outbox.partialUntil = Math.max(outbox.partialUntil, offset)
     if (refusals !== null && offset > outbox.announcedAt) this.#announceAgain(outbox, refusals)
     if (refusals !== null) this.#suspectClock(outbox, refusals)
@@ -565,7 +565,7 @@ export class LogAppender implements Appender {
             outbox.waiting.delete(offset)
             this.#outstandingBytes -= waiter.size
           }
-          outbox.isSilent = true
+          outbox.isUnresponsive = true
           this.#letGo(waiter)
         }
       }

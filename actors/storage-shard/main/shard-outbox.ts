@@ -38,7 +38,7 @@ export interface ShardOutbox {
   /** By offset: refusals of records that were applied before the log confirmed them. */
   readonly earlyAcks: Map<number, Uint32Array | null>
   /** Whether an ack that a record was applied is overdue, and none has arrived since: until then, appends do not wait for these reports. */
-  isSilent: boolean
+  isUnresponsive: boolean
   /** Offset of the newest record when all series were last to be announced again: refusals up to there need no further announcement. */
   announcedAt: number
   /** Offset of the last record that a partial replica has acknowledged. */
@@ -72,7 +72,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     waiting: new Map(),
     durable: 0,
     earlyAcks: new Map(),
-    isSilent: false,
+    isUnresponsive: false,
     announcedAt: -1,
     partialUntil: -1,
     checkClockBeforeMs: Infinity,

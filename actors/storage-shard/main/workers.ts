@@ -185,7 +185,7 @@ export class StorageWorkers {
     let { applied } = held
     this.#options.others?.saved(shard, applied)
     if (end === 0 && this.#options.others !== undefined) {
-      // the servers may be away for long, so the replica continues with the records on this disk; a later start still needs them from the log
+      // the servers may be down for long, so the replica continues with the records on this disk; a later start still needs them from the log
       await log.trim(shard, applied + 1)
       applied = await this.#recall(running, held, shard, applied, () => !isHere())
       if (!isHere()) return

@@ -1,4 +1,4 @@
-// Records that their writers have spooled because the log is away: queries see them until the log delivers them. They go into a temporary head, so that the
+// Records that their writers have spooled because the log is down: queries see them until the log delivers them. They go into a temporary head, so that the
 // shard's own head stays the same on every node; queries merge series and samples that are in both (merged-source.ts).
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
@@ -38,7 +38,7 @@ export class HintedRecords {
     if (main.hasPassed(publisher, sequence)) return
     let hinted = this.#shards.get(main.id)
     if (hinted === undefined) {
-      // all chunks stay in memory, because this head only exists while the log is away
+      // all chunks stay in memory, because this head only exists while the log is down
       const head = new Head(new ChunkStore(this.#disk, () => '', Infinity), this.#options)
       // logs nothing: a hinted record may have got lost with the series it announced, and the log will deliver both
       this.#shards.set(main.id, (hinted = new Shard(main.id, head, new ExemplarRing(0), silentLogger)))

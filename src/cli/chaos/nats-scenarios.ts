@@ -44,10 +44,10 @@ export const natsScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 40,
     async run({ installation: { natsServers }, wait }) {
-      const away = natsServers.slice(1)
-      await Promise.all(away.map((server) => server.kill()))
+      const down = natsServers.slice(1)
+      await Promise.all(down.map((server) => server.kill()))
       await wait()
-      await Promise.all(away.map((server) => server.start()))
+      await Promise.all(down.map((server) => server.start()))
     },
   },
   split('node-without-nats', 'a node reaches no nats-server, but all others', {

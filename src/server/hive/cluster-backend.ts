@@ -62,7 +62,7 @@ function clusterStatus(
       ...node,
       number,
       alive: membership.isAlive(number),
-      silentSeconds: Math.round(membership.silenceMs(number) / 1000),
+      silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),
       shards: table.rows.filter(({ ready }) => ready.includes(number)).length,
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
       workPercent: Math.round(100 * (work.get(number) ?? 0)),
@@ -86,22 +86,22 @@ function stepsLeft(membership: NodeMembership): string[] {
   const steps = [
     ...(here === undefined ? [] : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...many(copying, 'copy is being made', 'copies are being made'),
-    ...many(shardsAway(membership), 'shard has no whole copy on a living node', 'shards have no whole copy on a living node'),
+    ...many(unavailableShards(membership), 'shard has no whole copy on a living node', 'shards have no whole copy on a living node'),
     ...many(short, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
     ...leaving.map(({ name, number }) => `${name} still has ${table.rows.filter(({ ready }) => ready.includes(number)).length}`),
   ]
-  const isPlanned = planShards(table, (node) => membership.silenceMs(node) <= lostMs) === table.rows
+  const isPlanned = planShards(table, (node) => membership.sinceHeartbeatMs(node) <= lostMs) === table.rows
   return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
 }
 
-/** Replicas on silent nodes are not counted, because they may be lost. */
+/** Replicas on unresponsive nodes are not counted, because they may be lost. */
 function underReplicatedShards(membership: NodeMembership): number {
   const { table } = membership
   return table.rows.filter(({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedReplicas(table)).length
 }
 
 /** The number of shards without an in-sync replica on a live node: answers lack their older samples, or all. */
-function shardsAway(membership: NodeMembership): number {
+function unavailableShards(membership: NodeMembership): number {
   return membership.table.rows.filter(({ ready }) => !ready.some((node) => membership.isAlive(node))).length
 }
 
@@ -132,7 +132,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     gauge('shards_short_of_copies', 'Shards that have fewer whole copies than they should on nodes that are alive.', [
       [[], underReplicatedShards(membership)],
     ]),
-    gauge('shards_away', 'Shards that no living node has a whole copy of: answers lack samples.', [[[], shardsAway(membership)]]),
+    gauge('shards_away', 'Shards that no living node has a whole copy of: answers lack samples.', [[[], unavailableShards(membership)]]),
     gauge('logs_replaced', 'Logs of shards that the NATS servers had lost and that others took the place of.', [
       [[], table.rows.reduce((sum, { logs = [] }) => sum + logs.length, 0)],
     ]),

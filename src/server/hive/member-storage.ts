@@ -74,7 +74,7 @@ const copyBytesPerSecond = 50_000_000
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
 const lookDeadlineMs = 3_000
-/** A node that has been silent for longer has missed a heartbeat. Nodes send one per second. */
+/** A node that has been unresponsive for longer has missed a heartbeat. Nodes send one per second. */
 const heartbeatDueMs = 1_100
 const orderDeadlineMs = 600_000
 const requestBytesMax = 64 << 20
@@ -161,7 +161,7 @@ export class MemberStorage implements HivePart {
       this.#deps.membership.table.rows.map(async (_, shard) => {
         await this.#log.refresh(shard)
         const row = membership.table.rows[shard]!
-        if (membership.isCutOff || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
+        if (membership.isPartitioned || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
         // if this node founds a hive with existing data, the logs continue after its snapshots
         await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
       }),
@@ -211,7 +211,7 @@ export class MemberStorage implements HivePart {
     const { membership } = this.#deps
     const { ready } = membership.table.rows[shard]!
     const hasIt = (node: number): boolean =>
-      node !== membership.number && (isOwn ? membership.silenceMs(node) < heartbeatDueMs : membership.isAlive(node))
+      node !== membership.number && (isOwn ? membership.sinceHeartbeatMs(node) < heartbeatDueMs : membership.isAlive(node))
     return (isOwn || ready.length > 1) && !ready.some(hasIt)
   }
 
@@ -270,7 +270,7 @@ export class MemberStorage implements HivePart {
     for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
     return {
       hearing: found.filter(({ isCutOff }) => !isCutOff).length,
-      silent: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
+      unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
       groups: found.flatMap(({ here }) => (here === undefined ? [] : [here])),
     }
   }
@@ -336,7 +336,7 @@ export class MemberStorage implements HivePart {
     return this.#log.recordsSpooled
   }
 
-  get isLogSilent(): boolean {
+  get isLogUnresponsive(): boolean {
     return this.#log.isUnanswered
   }
 
@@ -355,7 +355,7 @@ export class MemberStorage implements HivePart {
     return this.#replicas?.status() ?? []
   }
 
-  /** Sends an order to all other nodes. Throws if one of them fails. A snapshot does not need silent nodes if others have their shards. */
+  /** Sends an order to all other nodes. Throws if one of them fails. A snapshot does not need unresponsive nodes if others have their shards. */
   async order(order: AdminOrder): Promise<void> {
     const { membership } = this.#deps
     const { table, number } = membership

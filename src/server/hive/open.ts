@@ -57,7 +57,7 @@ export async function openHiveNode(
   )
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
   const storage = new MemberStorage({ ...deps, ...hive, http, dataDirectory })
-  hive.membership.isLogSilent = () => storage.isLogSilent
+  hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
   const leave = async (): Promise<void> => {
     const [statefulSet, kubeconfig] = [flags['cluster.stateful-set'], flags['kubernetes.monitors.kubeconfig-file']]
     const ports = { disk: deps.disk, http, environment: process.env, logger }

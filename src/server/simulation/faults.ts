@@ -90,13 +90,13 @@ const kinds = {
     }
   },
   'NATS is away': (world) => {
-    world.nats.away(true)
-    return () => world.nats.away(false)
+    world.nats.setDown(true)
+    return () => world.nats.setDown(false)
   },
   'NATS loses its storage': (world) => {
-    world.nats.away(true)
+    world.nats.setDown(true)
     world.nats.loseAll()
-    return () => world.nats.away(false)
+    return () => world.nats.setDown(false)
   },
   'nodes move to other NATS servers': (world, { forMs }) => {
     void moveNodes(world, forMs / world.names.length)

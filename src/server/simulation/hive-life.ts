@@ -47,7 +47,7 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
   const bulk = plan.sizes === undefined ? null : new BulkClient(world, rng.fork(), plan.sizes)
   if (plan.sizes !== undefined) world.say(`planned: sizes ${JSON.stringify(plan.sizes)}`)
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
-  // The receiver is away while the first host is
+  // The receiver is down while the first host is
   if (receiver !== null)
     world.network.serve('receiver', async ({ body, from }) => ({
       status: workload.isDown(hosts[0], world.clock.monotonicMs()) ? 503 : await receiver.take(body!, from),

@@ -28,7 +28,7 @@ const quietMs = 40_000
 const longQuietMs = 100_000
 const laterSeed = 0x1a7e * 2 ** 32
 const absencesSeed = 0xab5e * 2 ** 32
-/** The share of seeds in which nodes are away for long enough to have their replicas replaced. */
+/** The share of seeds in which nodes are down for long enough to have their replicas replaced. */
 const absencesShare = 0.1
 const absencesForMs = 180_000
 /** Sizes have their own random numbers, so that a seed plans the same faults with and without them. */
@@ -89,7 +89,7 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   }
 }
 
-/** A plan in which all NATS servers are away for an hour, and two hosts fail meanwhile. */
+/** A plan in which all NATS servers are down for an hour, and two hosts fail meanwhile. */
 export function natsAwayPlan(seed: number): HivePlan {
   const plan = planOf(seed, 1)
   const [atMs, forMs] = [firstFaultMs, 3_600_000]

@@ -16,7 +16,7 @@ import { clients, type Broken, type Outage, type Workload } from './workload.ts'
 const settledMs = 10_000
 /** Time until all targets have been scraped and all rules have results. */
 const startMs = 15_000
-/** Other nodes take over the work of a silent node after five seconds, and then wait for the next slot. */
+/** Other nodes take over the work of an unresponsive node after five seconds, and then wait for the next slot. */
 const takeoverMs = 12_000
 
 /** Time until a notification: a scrape finds the failure, two evaluations see it, the group waits, and the second Alertmanager waits for the first. */
@@ -24,7 +24,7 @@ const toldMs = 45_000
 /** An Alertmanager keeps an alert this long without news: four times the resend delay. */
 const validMs = 40_000
 
-const awayKinds: readonly FaultKind[] = ['node crashes', 'node stands still', 'more nodes crash than there are copies']
+const downKinds: readonly FaultKind[] = ['node crashes', 'node stands still', 'more nodes crash than there are copies']
 const apartKinds: readonly FaultKind[] = [
   'node does not reach another',
   'node is cut off from NATS',
@@ -34,7 +34,7 @@ const apartKinds: readonly FaultKind[] = [
 ]
 
 const serverlessKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage']
-const cutOffKinds: readonly FaultKind[] = [
+const partitionKinds: readonly FaultKind[] = [
   'node is cut off from NATS',
   'node is cut off from everyone',
   'two nodes are cut off from NATS and the others',
@@ -186,7 +186,7 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
 
 /**
  * The latest time at which a target that was last scraped at `fromMs` must be scraped again. Each fault in between may leave the target without a node until another node
- * takes it over. While nodes do not hear each other, they cannot know which node is away; and while all are away, nobody scrapes.
+ * takes it over. While nodes do not hear each other, they cannot know which node is down; and while all are down, nobody scrapes.
  */
 function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
   const faults = plan.faults.filter(({ kind }) => !pagingKinds.includes(kind))
@@ -211,7 +211,7 @@ function disturbances({ faults }: Pick<HivePlan, 'faults'>, fromMs: number, toMs
   )
 }
 
-/** Whether another node could do the work of a node that is away. */
+/** Whether another node could do the work of a node that is down. */
 function isSomebodyThere({ faults }: HivePlan, atMs: number): boolean {
   return nodeNames.some(
     (name) =>
@@ -220,20 +220,20 @@ function isSomebodyThere({ faults }: HivePlan, atMs: number): boolean {
           (who === name || (pairKinds.includes(kind) && other === name)) &&
           fromMs < atMs + takeoverMs &&
           // A drained node has left for good
-          ((awayKinds.includes(kind) && fromMs + forMs > atMs) || kind === 'a node is drained'),
+          ((downKinds.includes(kind) && fromMs + forMs > atMs) || kind === 'a node is drained'),
       ),
   )
 }
 
-/** Alertmanagers end an alert that nobody sends again. No hive prevents this while each of its nodes is away, or is alone and cannot know that the others are. */
+/** Alertmanagers end an alert that nobody sends again. No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are. */
 export function isExcused({ faults }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
   const isUnattended = (atMs: number): boolean => {
     const now = faults.filter(({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'))
     const has = (name: string, kinds: readonly FaultKind[]): boolean =>
       now.some(({ kind, who, other }) => kinds.includes(kind) && (who === name || (pairKinds.includes(kind) && other === name)))
-    const running = nodeNames.filter((name) => !has(name, awayKinds))
+    const running = nodeNames.filter((name) => !has(name, downKinds))
     const working = running.filter((name) => !has(name, ['a node is drained']))
-    const hasNoServer = (name: string): boolean => now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, cutOffKinds)
+    const hasNoServer = (name: string): boolean => now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, partitionKinds)
     const isAlone = (name: string): boolean => has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
     return running.length < nodeNames.length && working.every((name) => hasNoServer(name) && isAlone(name))
   }
@@ -241,13 +241,13 @@ export function isExcused({ faults }: HivePlan, { isFalseEnd, atMs: endMs }: Bro
   return isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs
 }
 
-/** Whether several nodes are away or cannot hear or reach each other. Then nobody may notice a missing node, or its substitute may lack a shard and evaluate too late. */
+/** Whether several nodes are down or cannot hear or reach each other. Then nobody may notice a missing node, or its substitute may lack a shard and evaluate too late. */
 function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   const now = faults.filter(({ atMs: fromMs, forMs }) => fromMs < atMs + takeoverMs && fromMs + forMs > atMs)
   const apart = now.filter(({ kind }) => apartKinds.includes(kind)).length
   // Nodes that move to other servers one by one do not hear those that have not moved yet
-  const away = now.filter(({ kind }) => awayKinds.includes(kind) || kind === 'nodes move to other NATS servers').length
-  return apart > 0 && apart + away > 1
+  const down = now.filter(({ kind }) => downKinds.includes(kind) || kind === 'nodes move to other NATS servers').length
+  return apart > 0 && apart + down > 1
 }
 
 /**
@@ -312,7 +312,7 @@ function judgePages({ calls }: Workload, plan: HivePlan, tell: Told): void {
       )
     // The pager is told of the end only if it has confirmed the beginning
     if (toMs <= endMs && !isLate && last === 'firing') tell(`${host} is back since ${toMs / 1000}, and the pager was last told: ${last}`)
-    // While NATS is away, alerts work, so this is not in the way
+    // While NATS is down, alerts work, so this is not in the way
     const inTheWay = faults.filter(
       ({ kind, atMs, forMs }) => kind !== 'NATS is away' && atMs < fromMs + toldMs && atMs + forMs + takeoverMs > fromMs,
     )

@@ -28,7 +28,7 @@ function hive() {
     const membership = {
       number,
       table,
-      isCutOff: false,
+      isPartitioned: false,
       isAlive: (node) => !world.away.has(node),
       get hearingMs() {
         return clock.monotonicMs() - startMs
@@ -62,7 +62,7 @@ it('a node that returns learns which alerts fire, also if the servers had no roo
   expect(namesOf((await start(2)).of('r'))).toEqual(['b', 'c'])
 })
 
-it('the next node writes when the first one is away, and removes an alert that has ended', async () => {
+it('the next node writes when the first one is down, and removes an alert that has ended', async () => {
   const { clock, world, start } = hive()
   ;(await start(1)).tell('r', [alert('a')])
   await clock.advance(2_000)

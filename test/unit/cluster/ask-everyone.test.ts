@@ -6,7 +6,7 @@ import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { questions } from '../../../protocols/bus/control.ts'
 import { askEveryone } from '../../../src/server/hive/ask-everyone.ts'
 
-it('status pages show the targets and groups of all nodes, each once, and go on without a silent one', async () => {
+it('status pages show the targets and groups of all nodes, each once, and go on without an unresponsive one', async () => {
   const clock = simulatedClock(1e12)
   const nats = simulatedNats(clock, seededRng(1))
   const warnings = []

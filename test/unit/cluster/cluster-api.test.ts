@@ -57,7 +57,7 @@ it('shows the hive, and takes orders by name', async () => {
     'An unknown number of records of 1 shard are gone for good, from 2026-01-02T03:04:05.000Z until 2026-01-02T03:05:00.000Z: the NATS servers had lost them, and no node has them',
     'At least 7 records of 2 shards are gone for good, from 2026-01-02T03:04:05.000Z until 2026-01-02T03:05:00.000Z: the NATS servers had lost them, and no node has them',
   ])
-  // a replica on a node that is silent does not count
+  // a replica on a node that is unresponsive does not count
   nats.cut('b', true)
   await clock.advance(10_000)
   expect(clusterMetrics(a).find(({ name }) => name.endsWith('short_of_copies')).samples[0].value).toBe(4)

@@ -45,7 +45,7 @@ it('changes are everywhere at once, also those too large for a packet', async ()
   expect(await Promise.all(peers.map((peer) => metric(peer, 'alertmanager_cluster_messages_queued')))).toEqual([0, 0, 0])
 })
 
-it('one that is cut off is noticed, and has all it missed when it is back', async () => {
+it('one that is partitioned is noticed, and has all it missed when it is back', async () => {
   const { world, peers } = await three()
   const [a, b, c] = peers
   const cut = (is: boolean): void => {

@@ -104,7 +104,7 @@ it('a shard whose replicas are all away goes on with what its log has, until one
   expect(plan(now, isHere, () => true)).toBe(rows)
   // a node that is back does not end it by itself: it may have much to catch up with
   expect(plan(now, () => true)).toBe(rows)
-  // nor does its being silent: it may have what the servers lose now
+  // nor does its being unresponsive: it may have what the servers lose now
   expect(
     plan(
       now,

@@ -5,7 +5,7 @@ import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
 import { Farewells } from '../../../../actors/hive/farewells.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
-it('ends the lives of nodes that have left and are silent for hours', async () => {
+it('ends the lives of nodes that have left and are unresponsive for hours', async () => {
   const startMs = 1.7e12
   const clock = simulatedClock(startMs)
   const alive = new Set([1, 3])

@@ -1,4 +1,4 @@
-// While the log is away, a writer hears that its record is kept when readers see it, and waits for no node that is silent.
+// While the log is down, a writer hears that its record is kept when readers see it, and waits for no node that is unresponsive.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { HintSender, showHinted } from '../../../../actors/hive/hint-sender.ts'
@@ -6,7 +6,7 @@ import { HintSender, showHinted } from '../../../../actors/hive/hint-sender.ts'
 /** Node 1 writes, and all three nodes have the shard. */
 function hive(recordBytes = 10) {
   const clock = simulatedClock(1.7e12)
-  const world = { seen: { 1: [], 2: [], 3: [] }, requests: 0, silent: 0, shownMs: [], isApplied: false }
+  const world = { seen: { 1: [], 2: [], 3: [] }, requests: 0, unresponsive: 0, shownMs: [], isApplied: false }
   const kept = []
   const workersOf = (node) => ({
     async askOwner(_, __, { after, records }) {
@@ -23,8 +23,8 @@ function hive(recordBytes = 10) {
     peers: {
       async ask(node, request) {
         world.requests++
-        await clock.sleep(node === world.silent ? 5_000 : 20)
-        if (node === world.silent) throw new Error('no answer')
+        await clock.sleep(node === world.unresponsive ? 5_000 : 20)
+        if (node === world.unresponsive) throw new Error('no answer')
         return showHinted(workersOf(node), request)
       },
     },
@@ -47,14 +47,14 @@ it('shows records in their order, many at a time, and waits for those who answer
   expect(seen).toEqual({ 1: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], 2: seen[1], 3: seen[1] })
   expect(world.requests).toBe(4)
   expect(shownMs).toEqual([20, ...new Array(9).fill(40)])
-  world.silent = 3
+  world.unresponsive = 3
   void send()
   await clock.advance(6_000)
   void send()
   await clock.advance(100)
   expect(shownMs.slice(10)).toEqual([1_000, 20])
   await clock.advance(300_000)
-  world.silent = 0
+  world.unresponsive = 0
   await clock.advance(10_000)
   expect(seen[3]).toEqual(seen[1])
 })

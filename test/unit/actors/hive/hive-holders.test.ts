@@ -45,15 +45,22 @@ function hive({
   }
   const look = (node, shards) => {
     if (world.unreached.has(node)) throw new PromhiveError('UNAVAILABLE', 'no answer')
-    const isCutOff = world.cutOff.has(node)
+    const isPartitioned = world.cutOff.has(node)
     const isLost = shards.map((shard) => logLost.includes(shard))
-    return { isCutOff, ends: shards.map(() => 7), isSure: shards.map(() => !isCutOff), isLost, heardMs: nowMs - 60_000, table: null }
+    return {
+      isCutOff: isPartitioned,
+      ends: shards.map(() => 7),
+      isSure: shards.map(() => !isPartitioned),
+      isLost,
+      heardMs: nowMs - 60_000,
+      table: null,
+    }
   }
   const membership = {
     number: 1,
     table: { ...table, rows },
     hearingMs: Infinity,
-    get isCutOff() {
+    get isPartitioned() {
       return world.cutOff.has(1)
     },
     isAlive: (node) => !world.dead.has(node),
@@ -141,7 +148,7 @@ it('does not wait for the nodes of a lost shard again, until one of them answers
   asked.length = 0
   expect(await query(gapsOf())).toBe('0 of 1, 2 of 1')
   expect(asked).toEqual(['1:0,2'])
-  // it is still silent on the servers
+  // it is still unresponsive on the servers
   world.unreached.delete(2)
   await clock.advance(5_000)
   expect(await query(gapsOf())).toBe('0 of 1, 1 of 2, 2 of 1')
@@ -185,7 +192,7 @@ it('without NATS, a node that was dead before may have returned behind a split',
   expect(gaps.warnings()).toEqual([expect.stringContaining('because this part of the hive is cut off')])
 })
 
-it('says since when a part of the hive that is cut off may lack samples', async () => {
+it('says since when a part of the hive that is partitioned may lack samples', async () => {
   const { query, asked } = hive({ cutOff: [1, 2], unreached: [3] })
   const gaps = gapsOf()
   expect(await query(gaps)).toBe('0 of 2, 1 of 2, 2 of 1')

@@ -17,7 +17,7 @@ it.each([
   const membership = {
     number: 1,
     table: { rows: [row], nodes: [], revision: 1 },
-    isCutOff: false,
+    isPartitioned: false,
     isAlive: () => false,
     changeLogs: async (_shard, step) => void (changed = step(changed) ?? changed),
   }

@@ -1,4 +1,4 @@
-// Who tells writers that their records are applied: one node a shard, and the next one while that is silent.
+// Who tells writers that their records are applied: one node a shard, and the next one while that is unresponsive.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { RecordAcks } from '../../../../actors/hive/record-acks.ts'

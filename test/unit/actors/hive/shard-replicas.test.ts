@@ -16,7 +16,7 @@ function node(rows, held, changes = {}) {
   }
   const membership = {
     number: 1,
-    isCutOff: false,
+    isPartitioned: false,
     steadyMs: Infinity,
     unclaimedMs: () => Infinity,
     alive: [1, 2],

@@ -6,23 +6,23 @@ import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { decodeSent, encodeSent } from '../../../../actors/hive/sent-places.ts'
 import { nextStep, ShardSender } from '../../../../actors/hive/shard-sender.ts'
 
-const view = { isSending: false, isLost: false, isHeld: true, isLeader: true, isCutOff: false }
+const view = { isSending: false, isLost: false, isHeld: true, isLeader: true, isPartitioned: false }
 
 it.each([
   // what differs from a node that is the leader of the shard, hears the servers and does not send
   ['takeOver', {}],
   ['standBy', { isLeader: false }],
   ['forget', { isHeld: false }],
-  ['forget', { isHeld: false, isCutOff: true }],
-  ['stay', { isCutOff: true }],
-  ['stay', { isCutOff: true, isLeader: false }],
+  ['forget', { isHeld: false, isPartitioned: true }],
+  ['stay', { isPartitioned: true }],
+  ['stay', { isPartitioned: true, isLeader: false }],
   ['stay', { isSending: true }],
   ['handOver', { isSending: true, isLost: true }],
   ['handOver', { isSending: true, isLeader: false }],
   ['handOver', { isSending: true, isHeld: false }],
-  ['stay', { isSending: true, isCutOff: true }],
-  ['stay', { isSending: true, isCutOff: true, isLeader: false }],
-  ['handOver', { isSending: true, isCutOff: true, isLost: true }],
+  ['stay', { isSending: true, isPartitioned: true }],
+  ['stay', { isSending: true, isPartitioned: true, isLeader: false }],
+  ['handOver', { isSending: true, isPartitioned: true, isLost: true }],
 ])('%s: %j', (expected, differences) => expect(nextStep({ ...view, ...differences })).toBe(expected))
 
 /** Node 1 with a replica of the only shard. `stored` is the value at the servers, `kept` what the node has written to its disk at its end. */
@@ -31,7 +31,7 @@ function sender(ready, stored = null) {
   const at = { stored, version: stored === null ? 0 : 1, kept: null, bases: [] }
   const membership = {
     number: 1,
-    isCutOff: false,
+    isPartitioned: false,
     table: { nodes: [{ number: 1 }, { number: 2 }], rows: [{ ready, learning: [] }] },
     isAlive: () => true,
   }
