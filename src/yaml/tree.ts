@@ -86,7 +86,18 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
     report(at, `yaml: ${error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message}${hint}`)
   }
   if (problems.length > 0) return broken(documents.length)
+  const root = convertDocument(document.contents, strict.originalAt, version, report)
+  return root === null || problems.length > 0 ? broken(documents.length) : { root, documents: documents.length, problems, place }
+}
 
+type Report = (at: number, message: string) => void
+
+/**
+ * Converts the parser's nodes and resolves aliases. Null after a problem that ends the conversion.
+ * @param originalAt converts an offset of the parser to one in the file.
+ */
+function convertDocument(contents: Node | null, originalAt: (at: number) => number, version: 2 | 3, report: Report): YamlNode | null {
+  const anchors = new Map<string, Node>()
   const known = new Map<Node, { node: YamlNode; size: number }>()
   const open = new Set<Node>()
   let written = 0
@@ -96,7 +107,7 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
   const convert = (node: Node | null, at: number, depth: number): { node: YamlNode; size: number } => {
     if (node === null) return { node: nullAt(at), size: 1 }
     const start = (node as ParsedNode).range?.[0]
-    const offset = start === undefined ? at : strict.originalAt(start)
+    const offset = start === undefined ? at : originalAt(start)
     if (depth > depthMax) {
       report(offset, `yaml: more than ${depthMax} lists and maps within each other`)
       throw stop
@@ -132,7 +143,7 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
         }
         pairs.push({ key: key.node, value: value.node })
       }
-      made = { node: { kind: 'map', pairs: merged(pairs), tag: tag === '!!map' ? '' : tag, at: offset }, size }
+      made = { node: { kind: 'map', pairs: merged(pairs, version, report), tag: tag === '!!map' ? '' : tag, at: offset }, size }
     } else if (isSeq(node)) {
       let size = 1
       const items = node.items.map((item) => {
@@ -155,52 +166,51 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
     return made
   }
 
-  /** Replaces `<<` by the pairs that it refers to. Equal keys are resolved like in go-yaml. */
-  const merged = (pairs: YamlPair[]): YamlPair[] => {
-    if (!pairs.some(({ key }) => isMerge(key))) return pairs
-    const out: YamlPair[] = []
-    const mergedKeys = new Map<string, number>()
-    const add = (pair: YamlPair, fromMerge: boolean): void => {
-      const index = mergedKeys.get(pair.key.text)
-      if (index !== undefined) {
-        out[index] = pair
-        if (!fromMerge) mergedKeys.delete(pair.key.text)
-        return
-      }
-      const written = fromMerge ? out.findIndex(({ key }) => key.text === pair.key.text) : -1
-      if (written >= 0) {
-        if (version === 2) out[written] = pair
-      } else {
-        if (fromMerge) mergedKeys.set(pair.key.text, out.length)
-        out.push(pair)
-      }
-    }
-    for (const pair of pairs) {
-      if (!isMerge(pair.key)) {
-        add(pair, false)
-        continue
-      }
-      const sources = pair.value.kind === 'list' ? pair.value.items.toReversed() : [pair.value]
-      for (const source of sources) {
-        if (source.kind === 'map') for (const inner of source.pairs) add(inner, true)
-        else report(source.at, 'yaml: map merge requires map or sequence of maps as the value')
-      }
-    }
-    return out
-  }
-
-  const anchors = new Map<string, Node>()
   try {
-    const { node, size } = convert(document.contents, 0, 0)
+    const { node, size } = convert(contents, 0, 0)
     const repeated = size - written
     // The ratio of aliases that go-yaml allows: small documents may consist almost only of aliases, large ones may not
     const allowed = size <= 400_000 ? 0.99 : size >= 4_000_000 ? 0.1 : 0.99 - (0.89 * (size - 400_000)) / 3_600_000
     if (repeated > 100 && size > 1000 && repeated / size > allowed) report(0, 'yaml: document contains excessive aliasing')
-    return problems.length > 0 ? broken(documents.length) : { root: node, documents: documents.length, problems, place }
+    return node
   } catch (thrown) {
     if (thrown !== stop) report(0, `yaml: ${thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)}`)
-    return broken(documents.length)
+    return null
   }
+}
+
+/** Replaces `<<` by the pairs that it refers to. Equal keys are resolved like in go-yaml. */
+function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
+  if (!pairs.some(({ key }) => isMerge(key))) return pairs
+  const out: YamlPair[] = []
+  const mergedKeys = new Map<string, number>()
+  const add = (pair: YamlPair, fromMerge: boolean): void => {
+    const index = mergedKeys.get(pair.key.text)
+    if (index !== undefined) {
+      out[index] = pair
+      if (!fromMerge) mergedKeys.delete(pair.key.text)
+      return
+    }
+    const written = fromMerge ? out.findIndex(({ key }) => key.text === pair.key.text) : -1
+    if (written >= 0) {
+      if (version === 2) out[written] = pair
+    } else {
+      if (fromMerge) mergedKeys.set(pair.key.text, out.length)
+      out.push(pair)
+    }
+  }
+  for (const pair of pairs) {
+    if (!isMerge(pair.key)) {
+      add(pair, false)
+      continue
+    }
+    const sources = pair.value.kind === 'list' ? pair.value.items.toReversed() : [pair.value]
+    for (const source of sources) {
+      if (source.kind === 'map') for (const inner of source.pairs) add(inner, true)
+      else report(source.at, 'yaml: map merge requires map or sequence of maps as the value')
+    }
+  }
+  return out
 }
 
 /** Characters that go-yaml refuses everywhere. */

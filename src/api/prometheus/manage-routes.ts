@@ -15,10 +15,17 @@ import { originOf } from './prometheus-edge.ts'
 
 /** Prefixes of all pages in Prometheus 2, which had two interfaces. Debian's package still uses one of them. */
 const formerFolders = ['/classic', '/new']
+const get = ['GET']
 
 export function manageRoutes(edge: Edge): Route[] {
-  const { backend, options, clock } = edge
-  const get = ['GET']
+  const { agent } = edge.options
+  const shown = Object.entries(pagesOfPrometheus).filter(([, page]) => !agent || isForAgents(page))
+  const pages = [...shown.map(([name]) => `/${name}`), ...(agent ? ['/agent'] : [])]
+  return [...redirectRoutes(edge, pages), ...processRoutes(edge), ...lifecycleRoutes(edge), ...pageRoutes(edge, pages)]
+}
+
+/** Redirects from the root, and from the URLs of Prometheus 2 and Grafana. */
+function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
   const externalPath = pathOf(options.externalUrl)
   const home = options.agent ? '/agent' : '/query'
   const redirect = (to: string): ApiResponse => ({
@@ -27,11 +34,7 @@ export function manageRoutes(edge: Edge): Route[] {
     body: `<a href="${to}">Found</a>.\n\n`,
     headers: { Location: to },
   })
-  const shown = Object.entries(pagesOfPrometheus).filter(([, page]) => !options.agent || isForAgents(page))
-  const pages = [...shown.map(([name]) => `/${name}`), ...(options.agent ? ['/agent'] : [])]
-  const gather = countedScrapes(edge.metrics, async () => backend.status.metrics())
-  let quitting = false
-  const routes: Route[] = [
+  return [
     { methods: get, path: '/', needsReady: false, handler: () => redirect(externalPath + home) },
     { methods: get, path: '/graph', needsReady: false, handler: ({ query }) => redirect(`${externalPath}/query?${escapeQuery(query)}`) },
     {
@@ -60,6 +63,14 @@ export function manageRoutes(edge: Edge): Route[] {
         },
       },
     ]),
+  ]
+}
+
+/** Version, metrics, health and profiles. */
+function processRoutes(edge: Edge): Route[] {
+  const { backend, options } = edge
+  const gather = countedScrapes(edge.metrics, async () => backend.status.metrics())
+  return [
     { methods: get, path: '/version', needsReady: false, handler: () => plain(200, JSON.stringify(backend.status.buildInfo()) + '\n') },
     {
       methods: get,
@@ -75,6 +86,20 @@ export function manageRoutes(edge: Edge): Route[] {
     { methods: ['HEAD'], path: '/-/healthy', needsReady: false, handler: () => plain(200, '') },
     { methods: get, path: '/-/ready', handler: () => plain(200, `${options.appName} is Ready.\n`) },
     { methods: ['HEAD'], path: '/-/ready', handler: () => plain(200, '') },
+    {
+      methods: ['GET', 'POST'],
+      readsOnly: true,
+      path: '/debug/*',
+      label: '/debug/*subpath',
+      needsReady: false,
+      handler: (request) => profileResponse(edge.backend.profiles, edge.options.externalUrl, request),
+    },
+  ]
+}
+
+function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
+  let quitting = false
+  return [
     {
       methods: ['POST', 'PUT'],
       path: '/-/quit',
@@ -108,15 +133,15 @@ export function manageRoutes(edge: Edge): Route[] {
       needsReady: false,
       handler: () => plain(405, 'Only POST or PUT requests allowed'),
     })),
+  ]
+}
+
+/** The web application, console templates and the user's own files. */
+function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
+  const { backend, options } = edge
+  const externalPath = pathOf(options.externalUrl)
+  const routes: Route[] = [
     { methods: get, path: '/consoles/*', label: '/consoles/*filepath', handler: (request) => consolePage(edge, request) },
-    {
-      methods: ['GET', 'POST'],
-      readsOnly: true,
-      path: '/debug/*',
-      label: '/debug/*subpath',
-      needsReady: false,
-      handler: (request) => profileResponse(edge.backend.profiles, edge.options.externalUrl, request),
-    },
     ...pages.map((path): Route => ({
       methods: get,
       path,

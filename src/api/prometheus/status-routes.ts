@@ -80,11 +80,13 @@ const tsdbLimitMax = 10_000
 type Edge = EdgeOf<Readonly<{ status: StatusBackend }>>
 
 export function statusRoutes(edge: Edge): ApiRoute[] {
-  const { status } = edge.backend
-  const get = ['GET']
+  return [...processRoutes(edge), ...storageRoutes(edge), selfMetricsRoute(edge), ...extensionRoutes(edge)]
+}
+
+function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
   return [
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/config',
       openapi: {
         tag: 'status',
@@ -95,7 +97,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       handler: () => success({ yaml: status.configYaml() }),
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/runtimeinfo',
       openapi: {
         tag: 'status',
@@ -124,7 +126,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       },
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/buildinfo',
       openapi: {
         tag: 'status',
@@ -135,7 +137,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       handler: () => success(status.buildInfo()),
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/flags',
       openapi: {
         tag: 'status',
@@ -145,8 +147,13 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       },
       handler: () => success(status.flags()),
     },
+  ]
+}
+
+function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
+  return [
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/tsdb',
       openapi: {
         tag: 'status',
@@ -182,7 +189,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       },
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/tsdb/blocks',
       openapi: {
         tag: 'status',
@@ -194,7 +201,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       handler: async () => success({ blocks: await status.blocks() }),
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/status/walreplay',
       openapi: {
         tag: 'status',
@@ -206,38 +213,47 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       compress: false,
       handler: () => success(status.walReplay()),
     },
-    {
-      methods: get,
-      path: '/api/v1/status/self_metrics',
-      openapi: {
-        tag: 'status',
-        id: 'get-status-self-metrics',
-        summary: 'The server’s own metrics as JSON',
-        parameters: [
-          parameter('metric_name_pattern', 'Only metrics whose whole name fits this regular expression.', text, 'prometheus_tsdb_.*'),
-        ],
-        response: json(
-          'StatusSelfMetricsOutputBody',
-          listOf(described({ type: 'object' }, 'A metric family in the JSON form of its protobuf message.')),
-        ),
-      },
-      handler: async ({ form }) => {
-        const pattern = form.first('metric_name_pattern')
-        let matches = (_name: string): boolean => true
-        if (pattern !== '') {
-          try {
-            const regex = compileRegex(pattern, { anchored: true })
-            matches = (name) => regex.test(name)
-          } catch (thrown) {
-            throw badRequest(`invalid metric_name_pattern: ${(thrown as Error).message}`)
-          }
-        }
-        const families = (await status.metrics()).filter((family) => matches(family.name))
-        return successText(`[${families.map((family) => JSON.stringify(protoJson(family))).join(',')}]`)
-      },
+  ]
+}
+
+function selfMetricsRoute({ backend: { status } }: Edge): ApiRoute {
+  return {
+    methods: ['GET'],
+    path: '/api/v1/status/self_metrics',
+    openapi: {
+      tag: 'status',
+      id: 'get-status-self-metrics',
+      summary: 'The server’s own metrics as JSON',
+      parameters: [
+        parameter('metric_name_pattern', 'Only metrics whose whole name fits this regular expression.', text, 'prometheus_tsdb_.*'),
+      ],
+      response: json(
+        'StatusSelfMetricsOutputBody',
+        listOf(described({ type: 'object' }, 'A metric family in the JSON form of its protobuf message.')),
+      ),
     },
+    handler: async ({ form }) => {
+      const pattern = form.first('metric_name_pattern')
+      let matches = (_name: string): boolean => true
+      if (pattern !== '') {
+        try {
+          const regex = compileRegex(pattern, { anchored: true })
+          matches = (name) => regex.test(name)
+        } catch (thrown) {
+          throw badRequest(`invalid metric_name_pattern: ${(thrown as Error).message}`)
+        }
+      }
+      const families = (await status.metrics()).filter((family) => matches(family.name))
+      return successText(`[${families.map((family) => JSON.stringify(protoJson(family))).join(',')}]`)
+    },
+  }
+}
+
+/** Routes that Prometheus does not have. */
+function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
+  return [
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/promhive/monitors',
       serverOnly: true,
       async handler() {
@@ -248,7 +264,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
       },
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/promhive/history',
       serverOnly: true,
       async handler() {

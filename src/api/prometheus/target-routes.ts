@@ -47,47 +47,51 @@ export interface TargetsBackend {
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; targets: TargetsBackend }>>
 
 export function targetRoutes(edge: Edge): ApiRoute[] {
-  const { backend, options } = edge
-  const { targets, language } = backend
-  const get = ['GET']
+  return [metadataRoute(edge), ...poolRoutes(edge), ...targetListRoutes(edge), ...targetDetailRoutes(edge)]
+}
+
+function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
+  return {
+    methods: ['GET'],
+    path: '/api/v1/metadata',
+    openapi: {
+      tag: 'metadata',
+      id: 'get-metadata',
+      summary: 'Type, unit and help of metrics, as targets give them',
+      parameters: [
+        parameter('limit', 'Most metrics in the answer.', integer, 100),
+        parameter('limit_per_metric', 'Most different entries of one metric.', integer, 10),
+        parameter('metric', 'Only of this metric.', text, 'http_requests_total'),
+      ],
+      response: json('MetadataOutputBody', mapOf(listOf(ref('Metadata')))),
+    },
+    handler: async ({ form }) => {
+      const limit = countOf(form, 'limit')
+      const perMetric = countOf(form, 'limit_per_metric')
+      const metric = form.first('metric')
+      const byMetric = new Map<string, Map<string, MetadataData[string][number]>>()
+      for (const { entries } of await targets.metadata(metric)) {
+        for (const { metric: name, type, help, unit } of entries) {
+          let known = byMetric.get(name)
+          if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue
+          if (known === undefined) byMetric.set(name, (known = new Map()))
+          known.set(`${type}\xff${unit}\xff${help}`, { type, help, unit })
+        }
+      }
+      const parts: string[] = []
+      for (const [name, entries] of byMetric) {
+        if (limit >= 0 && parts.length >= limit) break
+        parts.push(`${JSON.stringify(name)}:${JSON.stringify([...entries.values()])}`)
+      }
+      return successText(`{${parts.join(',')}}`)
+    },
+  }
+}
+
+function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
   return [
     {
-      methods: get,
-      path: '/api/v1/metadata',
-      openapi: {
-        tag: 'metadata',
-        id: 'get-metadata',
-        summary: 'Type, unit and help of metrics, as targets give them',
-        parameters: [
-          parameter('limit', 'Most metrics in the answer.', integer, 100),
-          parameter('limit_per_metric', 'Most different entries of one metric.', integer, 10),
-          parameter('metric', 'Only of this metric.', text, 'http_requests_total'),
-        ],
-        response: json('MetadataOutputBody', mapOf(listOf(ref('Metadata')))),
-      },
-      handler: async ({ form }) => {
-        const limit = countOf(form, 'limit')
-        const perMetric = countOf(form, 'limit_per_metric')
-        const metric = form.first('metric')
-        const byMetric = new Map<string, Map<string, MetadataData[string][number]>>()
-        for (const { entries } of await targets.metadata(metric)) {
-          for (const { metric: name, type, help, unit } of entries) {
-            let known = byMetric.get(name)
-            if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue
-            if (known === undefined) byMetric.set(name, (known = new Map()))
-            known.set(`${type}\xff${unit}\xff${help}`, { type, help, unit })
-          }
-        }
-        const parts: string[] = []
-        for (const [name, entries] of byMetric) {
-          if (limit >= 0 && parts.length >= limit) break
-          parts.push(`${JSON.stringify(name)}:${JSON.stringify([...entries.values()])}`)
-        }
-        return successText(`{${parts.join(',')}}`)
-      },
-    },
-    {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/scrape_pools',
       openapi: {
         tag: 'targets',
@@ -98,7 +102,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
       handler: async () => success({ scrapePools: [...(await targets.scrapePools())].sort(compareText) }),
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/scrape_pools/config',
       openapi: {
         tag: 'targets',
@@ -112,8 +116,13 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
         return success({ yaml: await ofPool(() => targets.scrapePoolConfig(pool)) })
       },
     },
+  ]
+}
+
+function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
+  return [
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/targets',
       openapi: {
         tag: 'targets',
@@ -145,7 +154,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
       },
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/targets/overview',
       openapi: {
         tag: 'targets',
@@ -168,7 +177,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
         ),
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/targets/discovery',
       openapi: {
         tag: 'targets',
@@ -187,8 +196,13 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
         return success(data)
       },
     },
+  ]
+}
+
+function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[] {
+  return [
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/targets/metadata',
       openapi: {
         tag: 'targets',
@@ -219,7 +233,7 @@ export function targetRoutes(edge: Edge): ApiRoute[] {
       },
     },
     {
-      methods: get,
+      methods: ['GET'],
       path: '/api/v1/targets/relabel_steps',
       openapi: {
         tag: 'targets',

@@ -2,6 +2,7 @@
 import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
 import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../ports/node/compute.ts'
@@ -16,6 +17,7 @@ import type { EmbeddedAlertmanager } from '../../server/alertmanager/embedded.ts
 import type { HiveNode } from '../../server/hive/open.ts'
 import type { OpeningStorage } from '../../server/storage/node-storage.ts'
 import type { Loaded } from '../../server/prometheus/configuration.ts'
+import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
 import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
 
@@ -45,23 +47,13 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     console.log(parsed.text)
     return 0
   }
-  const refused = [
-    ...unsupportedFlags(parsed, actedOnFlags),
-    ...[...parsed.features]
-      .filter((name) => !actedOnFeatures.has(name) && !needlessFeatures.has(name))
-      .map((name) => `--enable-feature=${name} is not supported yet by this program`),
-  ]
+  const refused = refusedFlags(parsed)
   if (refused.length > 0) {
     for (const line of refused) console.error(line)
     return 2
   }
   const logger = nodeLogger({ level: parsed.flags['log.level'] as LogLevel, format: parsed.flags['log.format'] as LogFormat })
-  for (const warning of parsed.warnings) logger.warn({}, warning)
-  for (const name of parsed.features) if (needlessFeatures.has(name)) logger.info({ feature: name }, 'This feature needs no switch here')
-  for (const name of parsed.given) {
-    const why = needlessFlags.get(name)
-    if (why !== undefined) logger.info({ flag: name, why }, 'This flag has no effect here')
-  }
+  logFlagNotices(parsed, logger)
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
   const workers = parsed.flags['storage.workers'] || compute.workersDefault
@@ -153,13 +145,45 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   }
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()
+  return run(server, pushgateway, ended.promise, () => profiler.watch(), logger)
+}
+
+type ParsedFlags = Extract<ReturnType<typeof parseServeFlags>, { kind: 'flags' }>
+
+/** A message for each flag or feature that `serve` would have to ignore. */
+function refusedFlags(parsed: ParsedFlags): string[] {
+  return [
+    ...unsupportedFlags(parsed, actedOnFlags),
+    ...[...parsed.features]
+      .filter((name) => !actedOnFeatures.has(name) && !needlessFeatures.has(name))
+      .map((name) => `--enable-feature=${name} is not supported yet by this program`),
+  ]
+}
+
+function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
+  for (const warning of parsed.warnings) logger.warn({}, warning)
+  for (const name of parsed.features) if (needlessFeatures.has(name)) logger.info({ feature: name }, 'This feature needs no switch here')
+  for (const name of parsed.given) {
+    const why = needlessFlags.get(name)
+    if (why !== undefined) logger.info({ flag: name, why }, 'This flag has no effect here')
+  }
+}
+
+/** Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. */
+async function run(
+  server: PrometheusServer,
+  pushgateway: PushgatewayServer | null,
+  ended: Promise<void>,
+  loadRest: () => Promise<void>,
+  logger: Logger,
+): Promise<number> {
   try {
     await server.listen()
     setHeapFlags()
     await server.start()
     await pushgateway?.start()
-    keepCompiledLater(() => profiler.watch())
-    await ended.promise
+    keepCompiledLater(loadRest)
+    await ended
     await pushgateway?.stop()
     await server.stop()
     logger.info({}, 'See you next time!')

@@ -13,6 +13,7 @@ import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../cloud/api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
+import type { HttpClient } from '../../ports/http.ts'
 import { pause } from '../../ports/pause.ts'
 
 const section = httpSection('consul', {
@@ -80,11 +81,24 @@ const retryMs = 15_000
 const prefix = '__meta_consul_'
 
 function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
+  const client = ports.http.client(options.http)
+  const stopped = new AbortController()
+  return {
+    start: (emit) => void watchServices(consulApi(options, ports, client), options, ports, emit, stopped.signal),
+    stop: () => {
+      stopped.abort()
+      void client.close()
+    },
+  }
+}
+
+type ConsulApi = ReturnType<typeof consulApi>
+
+function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: HttpClient) {
   const { clock, log, metrics, trouble } = ports
   const [, scheme = options.scheme, address = ''] = /^(?:(https?|unix):\/\/)?(.*)$/i.exec(options.server)!
   const unixSocket = scheme === 'unix' ? address : undefined
   const base = `${unixSocket === undefined ? `${scheme}://${address}` : 'http://consul'}${withSlash(options.pathPrefix)}/v1`
-  const client = ports.http.client(options.http)
   const env = (name: string): string => ports.environment[name] ?? ''
   // reads the file for every request, so that a new token is used
   const tokenOf = (): string => {
@@ -96,7 +110,6 @@ function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts):
     ['ns', options.namespace || env('CONSUL_NAMESPACE')],
     ['partition', options.partition || env('CONSUL_PARTITION')],
   ]
-  const all = new AbortController()
 
   /** Sends a request. With the parameter `index`, the server waits until the answer differs from the one with that index. */
   const ask = async <T>(
@@ -167,89 +180,93 @@ function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts):
     }
   }
 
-  const run = async (emit: (groups: readonly TargetGroup[]) => void): Promise<void> => {
+  /** The configured datacenter, or else that of the agent. Retries until it is known or the signal aborts. */
+  const findDatacenter = async (signal: AbortSignal): Promise<string> => {
     let datacenter = options.datacenter
-    while (datacenter === '' && !all.signal.aborted) {
+    while (datacenter === '' && !signal.aborted) {
       try {
-        const { value } = await ask<{ Config?: { Datacenter?: string } }>('agent/self', [], all.signal)
+        const { value } = await ask<{ Config?: { Datacenter?: string } }>('agent/self', [], signal)
         datacenter = value.Config?.Datacenter ?? ''
         if (datacenter === '') throw new PromhiveError('DISCOVERY', `invalid value '${datacenter}' for Config.Datacenter`)
         trouble('', '')
       } catch (thrown) {
-        if (all.signal.aborted) return
+        if (signal.aborted) break
         metrics.consulFailures.inc()
         trouble('', messageOf(thrown))
         log.error({ discovery: 'consul', err: messageOf(thrown) }, 'Error retrieving datacenter name')
-        await pause(clock, retryMs, all.signal)
+        await pause(clock, retryMs, signal)
       }
     }
-    const watched = new Map<string, AbortController>()
-    /** Services of the first catalog that have not answered yet, and the groups of the others: all first groups are emitted together. */
-    const silent = new Set<string>()
-    let held: TargetGroup[] | null = []
-    const say = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))
-    const answered = (name: string): void => {
-      if (!silent.delete(name) || silent.size > 0 || held === null) return
-      const first = held
-      held = null
-      if (first.length > 0) emit(first)
-    }
-    const watch = (name: string): void => {
-      const stopped = new AbortController()
-      watched.set(name, stopped)
-      if (held !== null) silent.add(name)
-      const labels = labelsFrom([
-        [`${prefix}service`, name],
-        [`${prefix}dc`, datacenter],
-      ])
-      const parameters = [
-        ...options.tags.map((tag): [string, string] => ['tag', tag]),
-        ['filter', options.healthFilter] as [string, string],
-      ]
-      void follow<readonly Entry[] | null>(
-        'service',
-        `health/service/${encodeURIComponent(name)}`,
-        parameters,
-        stopped.signal,
-        (entries) => say([{ source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) }]),
-        () => answered(name),
-      )
-    }
-    all.signal.addEventListener('abort', () => {
-      for (const stopped of watched.values()) stopped.abort()
-    })
-    if (all.signal.aborted) return
-    const { services, tags, filter } = options
-    if (services.length > 0 && tags.length === 0 && filter === '') return services.forEach(watch)
-    const wanted = (name: string, has: readonly string[]): boolean =>
-      (services.length === 0 || services.includes(name)) && tags.every((tag) => has.includes(tag))
-    await follow<Readonly<Record<string, readonly string[] | null>>>(
-      'services',
-      'catalog/services',
-      [['filter', filter]],
-      all.signal,
-      (found) => {
-        for (const name in found) if (!watched.has(name) && wanted(name, found[name] ?? [])) watch(name)
-        const gone = [...watched.keys()].filter((name) => !Object.hasOwn(found, name))
-        for (const name of gone) {
-          watched.get(name)!.abort()
-          watched.delete(name)
-          trouble(`health/service/${encodeURIComponent(name)}`, '')
-          answered(name)
-        }
-        if (watched.size === 0) held = null
-        if (gone.length > 0 || watched.size === 0) say(gone.map((source) => ({ source, targets: [], labels: [] })))
-      },
-    )
+    return datacenter
   }
 
-  return {
-    start: (emit) => void run(emit),
-    stop: () => {
-      all.abort()
-      void client.close()
-    },
+  return { follow, findDatacenter }
+}
+
+/** Follows the catalog and each wanted service in it, until the signal aborts. */
+async function watchServices(
+  { follow, findDatacenter }: ConsulApi,
+  options: ConsulDiscovery,
+  { trouble }: DiscoveryPorts,
+  emit: (groups: readonly TargetGroup[]) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const datacenter = await findDatacenter(signal)
+  const watched = new Map<string, AbortController>()
+  /** Services of the first catalog that have not answered yet, and the groups of the others: all first groups are emitted together. */
+  const silent = new Set<string>()
+  let held: TargetGroup[] | null = []
+  const say = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))
+  const answered = (name: string): void => {
+    if (!silent.delete(name) || silent.size > 0 || held === null) return
+    const first = held
+    held = null
+    if (first.length > 0) emit(first)
   }
+  const watch = (name: string): void => {
+    const stopped = new AbortController()
+    watched.set(name, stopped)
+    if (held !== null) silent.add(name)
+    const labels = labelsFrom([
+      [`${prefix}service`, name],
+      [`${prefix}dc`, datacenter],
+    ])
+    const parameters = [...options.tags.map((tag): [string, string] => ['tag', tag]), ['filter', options.healthFilter] as [string, string]]
+    void follow<readonly Entry[] | null>(
+      'service',
+      `health/service/${encodeURIComponent(name)}`,
+      parameters,
+      stopped.signal,
+      (entries) => say([{ source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) }]),
+      () => answered(name),
+    )
+  }
+  signal.addEventListener('abort', () => {
+    for (const stopped of watched.values()) stopped.abort()
+  })
+  if (signal.aborted) return
+  const { services, tags, filter } = options
+  if (services.length > 0 && tags.length === 0 && filter === '') return services.forEach(watch)
+  const wanted = (name: string, has: readonly string[]): boolean =>
+    (services.length === 0 || services.includes(name)) && tags.every((tag) => has.includes(tag))
+  await follow<Readonly<Record<string, readonly string[] | null>>>(
+    'services',
+    'catalog/services',
+    [['filter', filter]],
+    signal,
+    (found) => {
+      for (const name in found) if (!watched.has(name) && wanted(name, found[name] ?? [])) watch(name)
+      const gone = [...watched.keys()].filter((name) => !Object.hasOwn(found, name))
+      for (const name of gone) {
+        watched.get(name)!.abort()
+        watched.delete(name)
+        trouble(`health/service/${encodeURIComponent(name)}`, '')
+        answered(name)
+      }
+      if (watched.size === 0) held = null
+      if (gone.length > 0 || watched.size === 0) say(gone.map((source) => ({ source, targets: [], labels: [] })))
+    },
+  )
 }
 
 function targetOf({ Node: node = {}, Service: service = {}, Checks }: Entry, separator: string): Labels {

@@ -55,7 +55,7 @@ const settleMs = 50
 export const kubernetesDiscovery = { ...section, open }
 
 function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
-  const { role, attachMetadata: attach } = options
+  const { role } = options
   const { clock, metrics, trouble } = ports
   const access = kubernetesAccess(options, ports)
   const { names, ownNamespace } = options.namespaces
@@ -84,36 +84,17 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     return collection?.get(key) as Objects[K] | undefined
   }
 
-  /** The watched objects from which an object takes labels. */
-  const references = (kind: Kind, value: Objects[Kind]): string[] => {
-    const found: string[] = []
-    if (kind === 'pod') {
-      const { node, controller, namespace } = value as Pod
-      if (role === 'pod' && attach.node) found.push(`node/${node}`)
-      if (controller?.kind === 'ReplicaSet' && attach.deployment) found.push(`replicaset/${namespace}/${controller.name}`)
-      if (controller?.kind === 'Job' && attach.cronjob) found.push(`job/${namespace}/${controller.name}`)
-    } else if (kind === 'endpoints' || kind === 'endpointslice') {
-      const { service, endpoints } = value as Endpoints
-      if (service !== '') found.push(`service/${service}`)
-      for (const { pod, node } of endpoints) {
-        if (pod !== '') found.push(`pod/${pod}`)
-        if (attach.node && node !== '') found.push(`node/${node}`)
-      }
-    }
-    return found
-  }
-
   const touch = (id: string): void => {
     if (id.startsWith(`${role}/`)) changed.add(id.slice(role.length + 1))
     for (const user of users.get(id) ?? []) touch(user)
   }
   const link = (kind: Kind, key: string, before: Objects[Kind] | undefined, now: Objects[Kind] | undefined): void => {
     const id = `${kind}/${key}`
-    for (const reference of before === undefined ? [] : references(kind, before)) {
+    for (const reference of before === undefined ? [] : references(options, kind, before)) {
       const of = users.get(reference)
       if (of?.delete(id) === true && of.size === 0) users.delete(reference)
     }
-    for (const reference of now === undefined ? [] : references(kind, now)) {
+    for (const reference of now === undefined ? [] : references(options, kind, now)) {
       addTo(users, reference, id)
     }
   }
@@ -185,6 +166,25 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
       for (const collection of collections.values()) collection.stop()
     },
   }
+}
+
+/** The watched objects from which an object takes labels. */
+function references({ role, attachMetadata: attach }: KubernetesDiscovery, kind: Kind, value: Objects[Kind]): string[] {
+  const found: string[] = []
+  if (kind === 'pod') {
+    const { node, controller, namespace } = value as Pod
+    if (role === 'pod' && attach.node) found.push(`node/${node}`)
+    if (controller?.kind === 'ReplicaSet' && attach.deployment) found.push(`replicaset/${namespace}/${controller.name}`)
+    if (controller?.kind === 'Job' && attach.cronjob) found.push(`job/${namespace}/${controller.name}`)
+  } else if (kind === 'endpoints' || kind === 'endpointslice') {
+    const { service, endpoints } = value as Endpoints
+    if (service !== '') found.push(`service/${service}`)
+    for (const { pod, node } of endpoints) {
+      if (pod !== '') found.push(`pod/${pod}`)
+      if (attach.node && node !== '') found.push(`node/${node}`)
+    }
+  }
+  return found
 }
 
 function watched({ role, attachMetadata: attach }: KubernetesDiscovery): [kind: Kind, wanted: boolean, scope: 'cluster' | 'namespaces'][] {

@@ -7,7 +7,7 @@ import type { HistoryRetention } from '../../history/downsampling/resolutions.ts
 import type { HistoryIdentity } from '../../history/reader.ts'
 import { objstoreConfigOf } from '../../history/buckets/open.ts'
 import type { Labels } from '../../model/labels.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerEntry } from '../../ports/compute.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -19,12 +19,12 @@ import { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import type { Settings } from '../prometheus/settings.ts'
-import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
 import { noticeMsMin } from '../storage/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
 import { historyMetrics } from './history-metrics.ts'
 import { historyWorker } from './history-worker.ts'
 import { localStartMs, oldestSampleMs } from './local-start.ts'
+import { startUploadLoop } from './upload-loop.ts'
 
 export type HistoryPorts = Readonly<{
   compute: Compute
@@ -57,12 +57,6 @@ export type ServerHistory = Readonly<{
 
 const hourMs = 3_600_000
 const listEveryMsUsual = 5 * 60_000
-/** How often new blocks are looked for, to upload them. */
-const uploadEveryMs = 30_000
-/** The same after the start, and when this becomes the work of this node of a hive. */
-const firstUploadMs = 3_000
-/** The same after a failure in a hive: often a node has only just joined or left. */
-const againMs = 10_000
 
 /** Checks the settings without a request to the bucket. @throws PromhiveError CONFIG_INVALID */
 export function checkHistory(settings: Settings, externalLabels: Labels, disk: Pick<Disk, 'read'>): void {
@@ -171,50 +165,7 @@ export async function openHistory(
           collect: (...window) => member.storage.collectWindow(...window),
           ship: (window) => client.call('ship', window),
         })
-  /** Whether this node uploads and compacts now. */
-  let isAtWork = member === null
-  let timer: Timer
-  let trouble = ''
-  const upload = async (): Promise<void> => {
-    try {
-      isAtWork = shipping === null || (await shipping.isAtWork())
-      await client.call(isAtWork ? 'upload' : 'drop', null)
-      await shipping?.run()
-      trouble = ''
-    } catch (thrown) {
-      const why = messageOf(thrown)
-      if (why !== trouble) logger.warn({ err: why }, 'Blocks cannot be uploaded now: they stay here until they are')
-      trouble = why
-    }
-  }
-  const compact = async (): Promise<void> => {
-    if (!isAtWork) return
-    await client
-      .call('compact', null)
-      .catch((thrown: unknown) =>
-        logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour'),
-      )
-  }
-  let closed = false
-  let isRunning = false
-  const uploadAfter = (delayMs: number): void => {
-    if (!closed) timer = clock.after(delayMs, () => void run())
-  }
-  const [uploadJump, retentionJump] = [new ClockJump(clock, trustAfterMs.uploads), new ClockJump(clock, trustAfterMs.retention)]
-  const run = async (): Promise<void> => {
-    isRunning = true
-    if (!uploadJump.check()) await upload()
-    // compaction also applies the bucket's retention
-    if (!retentionJump.check()) await compact()
-    isRunning = false
-    uploadAfter(shipping !== null && trouble !== '' ? againMs : uploadEveryMs)
-  }
-  uploadAfter(firstUploadMs)
-  const unwatch = membership?.work.onChange(() => {
-    if (isRunning || isAtWork) return
-    timer.cancel()
-    uploadAfter(firstUploadMs)
-  })
+  const uploads = startUploadLoop(client, shipping, membership, ports)
   ports.metrics.collect(async () => {
     const status = await client.call('status', null).catch(() => client.status)
     if (status === null || shipping === null) return historyMetrics(status)
@@ -241,13 +192,11 @@ export async function openHistory(
       if (membership === null || shipping === null) return []
       const node = nodeOf(membership.table, membership.number)?.name ?? ''
       const { problems } = await client.call('overview', null)
-      return [{ node, waiting: shipping.waiting(), problems: [...new Set([trouble, ...problems])].filter((one) => one !== '') }]
+      return [{ node, waiting: shipping.waiting(), problems: [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '') }]
     },
     identify: (labels) => client.identify(identityOf(labels)),
     close() {
-      closed = true
-      timer.cancel()
-      unwatch?.()
+      uploads.stop()
       return client.close()
     },
   }

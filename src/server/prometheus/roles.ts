@@ -4,84 +4,44 @@
 //   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
 import { messageOf } from '../../base/errors.ts'
-import { smallest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
-import type { Tracer } from '../../base/span.ts'
-import { printLabels } from '../../model/labels.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { namedHttp, type Http } from '../../ports/http.ts'
-import type { Keys } from '../../ports/keys.ts'
-import type { OpenLineFile } from '../../ports/line-file.ts'
-import type { Programs } from '../../ports/programs.ts'
-import type { Random } from '../../ports/random.ts'
-import type { Resolver } from '../../ports/resolver.ts'
-import type { Sockets } from '../../ports/sockets.ts'
-import type { Watcher } from '../../ports/watcher.ts'
-import { compileRelabel } from '../../relabel/relabel.ts'
 import type { RelabelRule } from '../../relabel/rule.ts'
 import { DiscoveryManager } from '../../discovery/manager.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
-import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
-import { discoveryMetrics } from '../../discovery/metrics.ts'
-import { offsetSeed } from '../../scrape/target.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { questions, type Channel } from '../../../protocols/bus/control.ts'
-import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
-import type { Membership, WorkShare } from '../../../actors/membership/membership.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
-import { Notifier, type NotifierDependencies } from '../../../actors/notifier/notifier.ts'
+import type { Notifier } from '../../../actors/notifier/notifier.ts'
 import { ActiveQueries } from '../../../actors/query/active-queries.ts'
 import { QueryLog } from '../../../actors/query/query-log.ts'
-import { QueryService } from '../../../actors/query/query-service.ts'
+import type { QueryService } from '../../../actors/query/query-service.ts'
 import { assignGroups } from '../../../actors/rule-group/control.ts'
-import type { Bus, SentName, VersionedValue } from '../../../cluster/ports.ts'
 import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
 import { StoredAlerts } from '../../../actors/rule-group/stored-alerts.ts'
-import { RuleManager } from '../../../actors/rule-group/manager.ts'
+import type { RuleManager } from '../../../actors/rule-group/manager.ts'
 import { assignDeadlineMs, ControlPlane } from '../../../actors/runtime/control.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import type { HistoryQueries } from '../../../actors/history/querying.ts'
-import { RemoteRead } from '../../../actors/remote-read/reader.ts'
-import { RemoteWrite } from '../../../actors/remote-write/manager.ts'
-import { awsClient } from '../../../actors/remote-write/signed-client.ts'
+import type { RemoteRead } from '../../../actors/remote-read/reader.ts'
+import type { RemoteWrite } from '../../../actors/remote-write/manager.ts'
 import { assignJobs, discoveredTargets } from '../../../actors/scrape-pool/control.ts'
-import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
-import { buildInfo } from './build-info.ts'
+import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import type { Loaded } from './configuration.ts'
-import { failureLogs } from './failure-log.ts'
+import {
+  createDiscoveryPorts,
+  createNotifier,
+  createQueries,
+  createRemoteRead,
+  createRemoteWrite,
+  createRules,
+  createScrapes,
+  type RoleContext,
+  type RolePorts,
+} from './role-parts.ts'
 import type { Settings } from './settings.ts'
 import type { AskOwn } from '../hive/ask-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
-
-export type RolePorts = Readonly<{
-  clock: Clock
-  random: Random
-  disk: Disk
-  http: Http
-  /** An HTTP client for requests that are traced; default: requests are not traced. */
-  tracedHttp?: Http
-  tracer?: Tracer
-  resolver: Resolver
-  sockets: Sockets
-  keys: Keys
-  watcher: Watcher
-  environment: DiscoveryPorts['environment']
-  programs: Programs
-  openLineFile: OpenLineFile
-  hostname: string
-  metrics: MetricsRegistry
-  logger: Logger
-  /** The hive with which this node shares targets and rule groups; null if it is alone. `work` replaces that of the membership, for the simulator. */
-  hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; sent: (name: SentName) => VersionedValue }> | null
-  /** Queries samples in a bucket; default: there is no bucket. */
-  history?: HistoryQueries
-  /** Takes alerts in this process; null if it has no Alertmanager. */
-  ownAlertmanager: NotifierDependencies<RelabelRule>['own']
-}>
 
 /** The node's name on its internal Bus. Nodes of a hive use another Bus among each other. */
 const ownNode = 'local'
@@ -111,8 +71,7 @@ export class Roles {
 
   /** @param loaded the configuration that will be applied first. */
   constructor(settings: Settings, storage: Storage, loaded: Loaded, ports: RolePorts) {
-    const { flags, features, promql, externalUrl } = settings
-    const { clock, random, disk, http, metrics, logger } = ports
+    const { clock, random, disk, hive, metrics, logger } = ports
     this.#loaded = loaded
     this.#logger = logger
     const bus = embeddedBus(clock, (thrown, subject) =>
@@ -120,174 +79,30 @@ export class Roles {
     )
     this.runtime = new ActorRuntime({ clock, random, metrics, logger })
     this.control = new ControlPlane({ bus, node: ownNode, logger: logger.child({ component: 'control' }), metrics })
-    const shared = { clock, metrics, runtime: this.runtime }
-    const userAgent = `Prometheus/${buildInfo.version}`
+    const { runtime, control } = this
+    const context: RoleContext = { settings, storage, ports, runtime, loaded: () => this.#loaded }
     const queryLogger = logger.child({ component: 'query engine' })
-    this.#queryLog = new QueryLog({ ...shared, logger: queryLogger, open: ports.openLineFile })
-    this.#activeQueries = new ActiveQueries(settings.dataDirectory, flags['query.max-concurrency'], {
+    this.#queryLog = new QueryLog({ clock, metrics, logger: queryLogger, open: ports.openLineFile })
+    this.#activeQueries = new ActiveQueries(settings.dataDirectory, settings.flags['query.max-concurrency'], {
       disk,
       clock,
       logger: logger.child({ component: 'activeQueryTracker' }),
     })
-    const tracedHttp = ports.tracedHttp ?? http
-    this.#remoteRead = new RemoteRead({
-      clock,
-      http: tracedHttp,
-      metrics,
-      logger: logger.child({ component: 'remote' }),
-      userAgent,
-      localStartMs: async () => {
-        const blocks = (await storage.holders.askAll(operations.blocks, null)).flat()
-        // The first block may begin before its samples do. Without blocks, nothing is known to be complete
-        return Math.min(clock.nowMs(), smallest(blocks.map((meta) => Number(meta['minTime'])))) + storage.chunkRangeMs * 2
-      },
-    })
-    this.queries = new QueryService({
-      ...shared,
-      remote: this.#remoteRead,
-      ...(ports.history !== undefined && { history: ports.history }),
-      log: this.#queryLog,
-      active: this.#activeQueries,
-      workers: storage.workers,
-      holders: storage.holders,
-      logger: queryLogger,
-      promql,
-      timeoutMs: flags['query.timeout'],
-      concurrencyMax: flags['query.max-concurrency'],
-      samplesMax: flags['query.max-samples'],
-      lookbackMs: flags['query.lookback-delta'],
-      evaluationIntervalMs: () => this.#loaded.config.global.evaluationIntervalMs,
-      costLimits: () => (features.has('query-cost') ? this.#loaded.config.global.queryLimits : null),
-    })
-    const { queries } = this
-    this.#notifier = new Notifier<RelabelRule>({
-      ...shared,
-      http,
-      logger: logger.child({ component: 'notifier' }),
-      flags: {
-        queueCapacity: flags['alertmanager.notification-queue-capacity'],
-        batchSize: flags['alertmanager.notification-batch-size'],
-        drainOnShutdown: flags['alertmanager.drain-notification-queue-on-shutdown'],
-      },
-      compileRelabel: (rules) => {
-        const compiled = compileRelabel(rules)
-        return (labels) => compiled.apply(labels)
-      },
-      userAgent,
-      signed: (client, sigv4) => awsClient(client, sigv4, http, ports, userAgent),
-      own: ports.ownAlertmanager,
-    })
-    const { hive } = ports
-    const pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
-    this.#pauses = pauses
+    this.#remoteRead = createRemoteRead(context)
+    this.queries = createQueries(context, { remote: this.#remoteRead, log: this.#queryLog, active: this.#activeQueries })
+    this.#notifier = createNotifier(context)
+    this.#pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#membership = hive?.membership ?? null
-    const share = { pauses, ...(hive !== null && { share: hive.work ?? hive.membership.work }) }
     const firing = hive === null ? null : new FiringAlerts(hive.bus, clock)
     this.#storedAlerts =
       hive === null || firing === null ? null : new StoredAlerts({ firing, value: hive.sent('alerts'), membership: hive.membership, clock })
-    this.#rules = new RuleManager({
-      ...shared,
-      ...share,
-      ...(firing !== null && { firing }),
-      query: (expr, timeMs, signal, origin) => queries.ruleQuery(expr, timeMs, signal, origin),
-      selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
-      appender: storage.appender,
-      send: (alerts) => this.#notifier.send(alerts),
-      logger: logger.child({ component: 'rule manager' }),
-      ...(ports.tracer !== undefined && { tracer: ports.tracer }),
-      flags: {
-        externalUrl,
-        resendDelayMs: flags['rules.alert.resend-delay'],
-        outageToleranceMs: flags['rules.alert.for-outage-tolerance'],
-        forGracePeriodMs: flags['rules.alert.for-grace-period'],
-        maxConcurrentEvals: flags['rules.max-concurrent-evals'],
-        concurrentEvals: features.has('concurrent-rule-eval'),
-        // Resources of prometheus-operator arrive after the start, and their alerts must continue then
-        restoreNewRuleGroups: flags['kubernetes.monitors'],
-        typeAndUnitLabels: features.has('type-and-unit-labels'),
-        autoRecordingMetadata: features.has('auto-recording-metadata'),
-      },
-      features: promql,
-    })
-    const scrapeLogger = logger.child({ component: 'scrape manager' })
-    this.#scrapes = new ScrapeManager({
-      ...shared,
-      ...share,
-      appender: storage.appender.lingering(),
-      http,
-      logger: scrapeLogger,
-      features: {
-        createdTimestampZeroIngestion: features.has('created-timestamp-zero-ingestion'),
-        startTimes: features.has('st-storage'),
-        synthesizesStarts: features.has('st-synthesis'),
-        typeAndUnitLabels: features.has('type-and-unit-labels'),
-        metadataRelabeling: features.has('metadata-relabeling'),
-        zstd: features.has('zstd-scrape'),
-        openMetrics2: features.has('openmetrics2'),
-        // An agent stores no exemplars, but sends them
-        exemplarStorage: features.has('exemplar-storage') || settings.isAgent,
-        timestampToleranceMs: timestampToleranceOf(settings),
-      },
-      offsetSeed: offsetSeed(hive?.membership.table.hive ?? ports.hostname, printLabels(loaded.config.global.externalLabels)),
-      hashSeed: random.below(0x7fffffff),
-      userAgent,
-      openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
-      discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
-    })
+    this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, firing })
+    this.#scrapes = createScrapes(context, this.#pauses)
     hive?.membership.weighBy?.(() => this.#scrapes.workWeights())
-    const metadataOf = async (ask: AskOwn): Promise<readonly SentMetadata[]> => {
-      const targets = await ask(questions.metadata, '')
-      const byMetric = new Map<string, SentMetadata>()
-      for (const { entries } of targets)
-        for (const { metric, type, help, unit } of entries) byMetric.set(metric, { family: metric, type, help, unit })
-      for (const { rules } of this.#loaded.groups)
-        for (const rule of rules)
-          if (rule.kind === 'record' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
-      if (!features.has('auto-recording-metadata')) return [...byMetric.values()]
-      // The node that evaluates a recording rule knows the metadata of its series
-      for (const { rules } of await ask(questions.ruleGroups, null))
-        for (const rule of rules)
-          if (rule.kind === 'recording' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
-      return [...byMetric.values()]
-    }
     const askOwn: AskOwn = (channel, question) => this.control.ask(channel, question)
-    const remoteWrite = {
-      metadata: () => metadataOf(askOwn),
-      dataDirectory: settings.dataDirectory,
-      disk,
-      clock,
-      http: tracedHttp,
-      metrics,
-      logger: logger.child({ component: 'remote' }),
-      userAgent,
-      typeAndUnitLabels: features.has('type-and-unit-labels'),
-      environment: ports.environment,
-      keys: ports.keys,
-      flushDeadlineMs: flags['storage.remote.flush-deadline'],
-      ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'] }),
-    }
-    this.#remoteWrite =
-      storage.log === null
-        ? storage.hive!.remoteWrite(storage.workers, {
-            remoteWrite,
-            allMetadata: () => metadataOf(this.askEveryone ?? askOwn),
-          })
-        : new RemoteWrite({
-            ...remoteWrite,
-            log: storage.log,
-            announced: (shard) => storage.workers.askOwner(shard, operations.announced, { shard }),
-          })
-    const { resolver, sockets, keys, watcher, environment, hostname } = ports
-    const log = logger.child({ component: 'discovery manager' })
-    const machine = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
-    const ofDiscovery = discoveryMetrics(metrics)
-    const kubernetes = new SharedWatches(
-      { http: namedHttp(http, 'kubernetes_sd'), clock, programs: ports.programs },
-      ofDiscovery.kubernetes,
-    )
-    const discovery = { ...machine, kubernetes, log, metrics: ofDiscovery, userAgent }
+    this.#remoteWrite = createRemoteWrite(context, askOwn, (channel, question) => (this.askEveryone ?? askOwn)(channel, question))
+    const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
-    const { control } = this
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
       control.tell(discoveredTargets, { job, groups }),
     )
@@ -389,10 +204,4 @@ export class Roles {
     await this.#queryLog.use(null)
     this.#activeQueries.close()
   }
-}
-
-/** How far the time of samples may be moved to that of the slot. Targets share slots, so there is no limit unless a flag sets one. */
-function timestampToleranceOf({ flags, given }: Settings): number {
-  if (!flags['scrape.adjust-timestamps']) return 0
-  return given.has('scrape.timestamp-tolerance') ? flags['scrape.timestamp-tolerance'] : Infinity
 }

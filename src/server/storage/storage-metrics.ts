@@ -6,250 +6,274 @@ import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { counted } from '../../../actors/storage-shard/shared/counts.ts'
 import type { Storage } from './storage.ts'
 
-type Row = readonly [kind: MetricKind, name: string, help: string, value: number | readonly MetricSample[]]
-
-const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series'] as const
-
-export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
-  const { blocks: retention } = storage.settings
-  const workers = await storage.workers.askAll(operations.status, null)
-  const sum = (of: (worker: WorkerStatus) => number): number => workers.reduce((total, worker) => total + of(worker), 0)
-  const total = (field: number): number => sum((worker) => worker.totals[field] ?? 0)
-  const histograms = sum((worker) => worker.histogramsAppended)
-  const minTime = smallest(workers.map((worker) => worker.minTime))
-  const maxTime = largest(workers.map((worker) => worker.maxTime))
-  const lowestTime = Math.min(minTime, smallest(workers.map((worker) => worker.blocksFromMs)))
-  const log = storage.logFiles.size()
-  const byType = (floats: number, native: number): MetricSample[] => [
-    { suffix: '', labels: ['type', 'float'], value: floats },
-    { suffix: '', labels: ['type', 'histogram'], value: native },
-  ]
-  const rows: Row[] = [
-    ['gauge', 'prometheus_tsdb_head_series', 'Total number of series in the head block.', sum((worker) => worker.series)],
-    [
-      'counter',
-      'prometheus_tsdb_head_series_created_total',
-      'Total number of series created in the head',
-      sum((worker) => worker.seriesCreated),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_head_series_removed_total',
-      'Total number of series removed in the head',
-      sum((worker) => worker.seriesRemoved),
-    ],
-    ['gauge', 'prometheus_tsdb_head_stale_series', 'Total number of stale series in the head block.', sum((worker) => worker.staleSeries)],
-    [
-      'counter',
-      'prometheus_tsdb_stale_series_compactions_triggered_total',
-      'Total number of triggered stale series compactions.',
-      storage.staleSeriesCompactions,
-    ],
-    ['gauge', 'prometheus_tsdb_head_chunks', 'Total number of chunks in the head block.', sum((worker) => worker.chunks)],
-    [
-      'counter',
-      'prometheus_tsdb_head_chunks_created_total',
-      'Total number of chunks created in the head',
-      sum((worker) => worker.chunksCreated),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_head_chunks_removed_total',
-      'Total number of chunks removed in the head',
-      sum((worker) => worker.chunksRemoved),
-    ],
-    ['gauge', 'prometheus_tsdb_head_chunks_storage_size_bytes', 'Size of the chunks_head directory.', sum((worker) => worker.chunkBytes)],
-    [
-      'gauge',
-      'prometheus_tsdb_head_min_time',
-      'Minimum time bound of the head block. The unit is decided by the library consumer.',
-      finite(minTime),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_head_max_time',
-      'Maximum timestamp of the head block. The unit is decided by the library consumer.',
-      finite(maxTime),
-    ],
-    ['gauge', 'prometheus_tsdb_head_min_time_seconds', 'Minimum time bound of the head block.', finite(minTime) / 1000],
-    ['gauge', 'prometheus_tsdb_head_max_time_seconds', 'Maximum timestamp of the head block.', finite(maxTime) / 1000],
-    ['gauge', 'prometheus_tsdb_lowest_timestamp_seconds', 'Lowest timestamp value stored in the database.', finite(lowestTime) / 1000],
-    [
-      'gauge',
-      'prometheus_tsdb_lowest_timestamp',
-      'Lowest timestamp value stored in the database. The unit is decided by the library consumer.',
-      finite(lowestTime),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_symbol_table_size_bytes',
-      'Size of symbol table in memory for loaded blocks',
-      sum((worker) => worker.labelPairs * 8),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_head_samples_appended_total',
-      'Total number of appended samples.',
-      byType(total(counted.appended) - histograms, histograms),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_head_out_of_order_samples_appended_total',
-      'Total number of appended out of order samples.',
-      byType(total(counted.appendedOutOfOrder), 0),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_out_of_order_samples_total',
-      'Total number of out of order samples ingestion failed attempts due to out of order being disabled.',
-      byType(total(counted.outOfOrder), 0),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_duplicate_samples_total',
-      'Total number of samples rejected at Append or dropped at Commit because the series already had a sample at the same timestamp.',
-      byType(total(counted.duplicate), 0),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_out_of_bound_samples_total',
-      'Total number of out of bound samples ingestion failed attempts with out of order support disabled.',
-      byType(total(counted.outOfBounds), 0),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_too_old_samples_total',
-      'Total number of out of order samples ingestion failed attempts with out of support enabled, but sample outside of time window.',
-      byType(total(counted.tooOld), 0),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_exemplar_exemplars_appended_total',
-      'Total number of appended exemplars.',
-      sum((worker) => worker.exemplarsAppended),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_exemplar_exemplars_in_storage',
-      'Number of exemplars currently in circular storage.',
-      sum((worker) => worker.exemplars),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_exemplar_series_with_exemplars_in_storage',
-      'Number of series with exemplars currently in circular storage.',
-      sum((worker) => worker.exemplarSeries),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_exemplar_out_of_order_exemplars_total',
-      'Total number of out of order exemplar ingestion failed attempts.',
-      sum((worker) => worker.exemplarsOutOfOrder),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_exemplar_max_exemplars',
-      'Total number of exemplars the exemplar storage can store, resizeable.',
-      sum((worker) => worker.exemplarCapacity),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_head_series_not_found_total',
-      'Total number of requests for series that were not found.',
-      total(counted.unknownRef),
-    ],
-    [
-      'counter',
-      'prometheus_tsdb_mmap_chunks_total',
-      'Total number of chunks that were memory-mapped.',
-      sum((worker) => worker.chunksCreated),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_head_native_histogram_series',
-      'Number of series whose most recent in-order sample is a native histogram.',
-      sum((worker) => worker.histogramSeries),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_head_native_histogram_buckets',
-      'Number of positive and negative bucket entries in the most recent in-order native histogram sample of each series, including entries carried by staleness markers.',
-      sum((worker) => worker.histogramBuckets),
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_exemplar_last_exemplars_timestamp_seconds',
-      'The timestamp of the oldest exemplar stored in circular storage. Useful to check for what timerange the current exemplar buffer limit allows. This usually means the last timestampfor all exemplars for a typical setup. This is not true though if one of the series timestamp is in future compared to rest series.',
-      finite(smallest(workers.map((worker) => worker.exemplarsFromMs))) / 1000,
-    ],
-    ['gauge', 'prometheus_tsdb_data_replay_duration_seconds', 'Time taken to replay the data on disk.', storage.openedMs / 1000],
-    ['gauge', 'prometheus_tsdb_wal_segment_current', 'Write log segment index that TSDB is currently writing to.', log.lastSegment],
-    ['gauge', 'prometheus_tsdb_wal_storage_size_bytes', 'Size of the write log directory.', log.bytes],
-    ['counter', 'prometheus_tsdb_wal_writes_failed_total', 'Total number of write log writes that failed.', storage.logFiles.failedWrites],
-    [
-      'counter',
-      'prometheus_tsdb_wal_corruptions_total',
-      'Total number of WAL corruptions.',
-      storage.logFiles.damage.length + storage.workers.recordsCorrupt,
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_clean_start',
-      '-1: lockfile is disabled. 0: a lockfile from a previous execution was replaced. 1: lockfile creation was clean',
-      storage.cleanStart ? 1 : 0,
-    ],
-    [
-      'gauge',
-      'prometheus_tsdb_retention_limit_bytes',
-      'Max number of bytes to be retained in the tsdb blocks, configured 0 means disabled',
-      retention.retentionBytes,
-    ],
-    ['gauge', 'prometheus_tsdb_retention_limit_seconds', 'How long to retain samples in storage.', retention.retentionMs / 1000],
-    [
-      'gauge',
-      'prometheus_tsdb_retention_limit_percentage',
-      'Max percentage of total storage space to be retained in the tsdb blocks, configured 0 means disabled',
-      retention.retentionPercentage,
-    ],
-    [
-      'counter',
-      'promhive_log_records_lost_total',
-      'Records of the log that shards had to do without, because it was damaged.',
-      storage.workers.recordsLost,
-    ],
-    [
-      'counter',
-      'promhive_storage_files_damaged_total',
-      'Files found damaged that no other metric counts: of blocks when they are read, layout, progress of deletions, the head of a Prometheus.',
-      storage.filesDamaged + sum((worker) => worker.filesDamaged),
-    ],
-    ['counter', 'promhive_storage_worker_restarts_total', 'Starts of storage workers that had ended.', storage.workers.restarts],
-    [
-      'gauge',
-      'promhive_head_memory_bytes',
-      'Bytes that the heads use outside the JavaScript heap, by purpose.',
-      headParts.map((part) => ({ suffix: '', labels: ['part', part], value: sum((worker) => worker.headMemory[part]) })),
-    ],
-    ['counter', 'promhive_log_records_total', 'Records this node has appended to the logs of shards.', storage.appender.recordsAppended],
-    ['counter', 'promhive_log_bytes_total', 'Bytes this node has appended to the logs of shards.', storage.appender.bytesAppended],
-    [
-      'counter',
-      'promhive_appends_refused_total',
-      'Appends rejected because too many samples were waiting for the log.',
-      storage.appender.appendsRefused,
-    ],
-  ]
-  const families = rows.map(([kind, name, help, value]): MetricFamily => ({
+const family =
+  (kind: MetricKind) =>
+  (name: string, help: string, value: number | readonly MetricSample[]): MetricFamily => ({
     name,
     help,
     kind,
     samples: typeof value === 'number' ? [{ suffix: '', labels: [], value }] : value,
-  }))
+  })
+const gauge = family('gauge')
+const counter = family('counter')
+
+const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series'] as const
+
+export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
+  const workers = await storage.workers.askAll(operations.status, null)
   return [
-    ...families,
+    ...headMetrics(workers),
+    ...timeRangeMetrics(workers),
+    ...sampleMetrics(workers),
+    ...exemplarMetrics(workers),
+    ...logMetrics(storage),
+    ...maintenanceMetrics(storage, workers),
     ...storage.logMetrics.families(storage.appender, storage.logFiles),
     ...added(workers.map((worker) => worker.families)),
   ]
+}
+
+function headMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
+  return [
+    gauge(
+      'prometheus_tsdb_head_series',
+      'Total number of series in the head block.',
+      sum(workers, (worker) => worker.series),
+    ),
+    counter(
+      'prometheus_tsdb_head_series_created_total',
+      'Total number of series created in the head',
+      sum(workers, (worker) => worker.seriesCreated),
+    ),
+    counter(
+      'prometheus_tsdb_head_series_removed_total',
+      'Total number of series removed in the head',
+      sum(workers, (worker) => worker.seriesRemoved),
+    ),
+    gauge(
+      'prometheus_tsdb_head_stale_series',
+      'Total number of stale series in the head block.',
+      sum(workers, (worker) => worker.staleSeries),
+    ),
+    gauge(
+      'prometheus_tsdb_head_chunks',
+      'Total number of chunks in the head block.',
+      sum(workers, (worker) => worker.chunks),
+    ),
+    counter(
+      'prometheus_tsdb_head_chunks_created_total',
+      'Total number of chunks created in the head',
+      sum(workers, (worker) => worker.chunksCreated),
+    ),
+    counter(
+      'prometheus_tsdb_head_chunks_removed_total',
+      'Total number of chunks removed in the head',
+      sum(workers, (worker) => worker.chunksRemoved),
+    ),
+    gauge(
+      'prometheus_tsdb_head_chunks_storage_size_bytes',
+      'Size of the chunks_head directory.',
+      sum(workers, (worker) => worker.chunkBytes),
+    ),
+    gauge(
+      'prometheus_tsdb_symbol_table_size_bytes',
+      'Size of symbol table in memory for loaded blocks',
+      sum(workers, (worker) => worker.labelPairs * 8),
+    ),
+    counter(
+      'prometheus_tsdb_mmap_chunks_total',
+      'Total number of chunks that were memory-mapped.',
+      sum(workers, (worker) => worker.chunksCreated),
+    ),
+    gauge(
+      'prometheus_tsdb_head_native_histogram_series',
+      'Number of series whose most recent in-order sample is a native histogram.',
+      sum(workers, (worker) => worker.histogramSeries),
+    ),
+    gauge(
+      'prometheus_tsdb_head_native_histogram_buckets',
+      'Number of positive and negative bucket entries in the most recent in-order native histogram sample of each series, including entries carried by staleness markers.',
+      sum(workers, (worker) => worker.histogramBuckets),
+    ),
+    gauge(
+      'promhive_head_memory_bytes',
+      'Bytes that the heads use outside the JavaScript heap, by purpose.',
+      headParts.map((part) => ({ suffix: '', labels: ['part', part], value: sum(workers, (worker) => worker.headMemory[part]) })),
+    ),
+  ]
+}
+
+function timeRangeMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
+  const minTime = smallest(workers.map((worker) => worker.minTime))
+  const maxTime = largest(workers.map((worker) => worker.maxTime))
+  const lowestTime = Math.min(minTime, smallest(workers.map((worker) => worker.blocksFromMs)))
+  return [
+    gauge(
+      'prometheus_tsdb_head_min_time',
+      'Minimum time bound of the head block. The unit is decided by the library consumer.',
+      finite(minTime),
+    ),
+    gauge(
+      'prometheus_tsdb_head_max_time',
+      'Maximum timestamp of the head block. The unit is decided by the library consumer.',
+      finite(maxTime),
+    ),
+    gauge('prometheus_tsdb_head_min_time_seconds', 'Minimum time bound of the head block.', finite(minTime) / 1000),
+    gauge('prometheus_tsdb_head_max_time_seconds', 'Maximum timestamp of the head block.', finite(maxTime) / 1000),
+    gauge('prometheus_tsdb_lowest_timestamp_seconds', 'Lowest timestamp value stored in the database.', finite(lowestTime) / 1000),
+    gauge(
+      'prometheus_tsdb_lowest_timestamp',
+      'Lowest timestamp value stored in the database. The unit is decided by the library consumer.',
+      finite(lowestTime),
+    ),
+  ]
+}
+
+/** Appended and rejected samples. */
+function sampleMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
+  const total = (field: number): number => sum(workers, (worker) => worker.totals[field] ?? 0)
+  const histograms = sum(workers, (worker) => worker.histogramsAppended)
+  const byType = (floats: number, native: number): MetricSample[] => [
+    { suffix: '', labels: ['type', 'float'], value: floats },
+    { suffix: '', labels: ['type', 'histogram'], value: native },
+  ]
+  return [
+    counter(
+      'prometheus_tsdb_head_samples_appended_total',
+      'Total number of appended samples.',
+      byType(total(counted.appended) - histograms, histograms),
+    ),
+    counter(
+      'prometheus_tsdb_head_out_of_order_samples_appended_total',
+      'Total number of appended out of order samples.',
+      byType(total(counted.appendedOutOfOrder), 0),
+    ),
+    counter(
+      'prometheus_tsdb_out_of_order_samples_total',
+      'Total number of out of order samples ingestion failed attempts due to out of order being disabled.',
+      byType(total(counted.outOfOrder), 0),
+    ),
+    counter(
+      'prometheus_tsdb_duplicate_samples_total',
+      'Total number of samples rejected at Append or dropped at Commit because the series already had a sample at the same timestamp.',
+      byType(total(counted.duplicate), 0),
+    ),
+    counter(
+      'prometheus_tsdb_out_of_bound_samples_total',
+      'Total number of out of bound samples ingestion failed attempts with out of order support disabled.',
+      byType(total(counted.outOfBounds), 0),
+    ),
+    counter(
+      'prometheus_tsdb_too_old_samples_total',
+      'Total number of out of order samples ingestion failed attempts with out of support enabled, but sample outside of time window.',
+      byType(total(counted.tooOld), 0),
+    ),
+    counter(
+      'prometheus_tsdb_head_series_not_found_total',
+      'Total number of requests for series that were not found.',
+      total(counted.unknownRef),
+    ),
+  ]
+}
+
+function exemplarMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
+  return [
+    counter(
+      'prometheus_tsdb_exemplar_exemplars_appended_total',
+      'Total number of appended exemplars.',
+      sum(workers, (worker) => worker.exemplarsAppended),
+    ),
+    gauge(
+      'prometheus_tsdb_exemplar_exemplars_in_storage',
+      'Number of exemplars currently in circular storage.',
+      sum(workers, (worker) => worker.exemplars),
+    ),
+    gauge(
+      'prometheus_tsdb_exemplar_series_with_exemplars_in_storage',
+      'Number of series with exemplars currently in circular storage.',
+      sum(workers, (worker) => worker.exemplarSeries),
+    ),
+    counter(
+      'prometheus_tsdb_exemplar_out_of_order_exemplars_total',
+      'Total number of out of order exemplar ingestion failed attempts.',
+      sum(workers, (worker) => worker.exemplarsOutOfOrder),
+    ),
+    gauge(
+      'prometheus_tsdb_exemplar_max_exemplars',
+      'Total number of exemplars the exemplar storage can store, resizeable.',
+      sum(workers, (worker) => worker.exemplarCapacity),
+    ),
+    gauge(
+      'prometheus_tsdb_exemplar_last_exemplars_timestamp_seconds',
+      'The timestamp of the oldest exemplar stored in circular storage. Useful to check for what timerange the current exemplar buffer limit allows. This usually means the last timestampfor all exemplars for a typical setup. This is not true though if one of the series timestamp is in future compared to rest series.',
+      finite(smallest(workers.map((worker) => worker.exemplarsFromMs))) / 1000,
+    ),
+  ]
+}
+
+function logMetrics(storage: Storage): MetricFamily[] {
+  const log = storage.logFiles.size()
+  return [
+    gauge('prometheus_tsdb_wal_segment_current', 'Write log segment index that TSDB is currently writing to.', log.lastSegment),
+    gauge('prometheus_tsdb_wal_storage_size_bytes', 'Size of the write log directory.', log.bytes),
+    counter('prometheus_tsdb_wal_writes_failed_total', 'Total number of write log writes that failed.', storage.logFiles.failedWrites),
+    counter(
+      'prometheus_tsdb_wal_corruptions_total',
+      'Total number of WAL corruptions.',
+      storage.logFiles.damage.length + storage.workers.recordsCorrupt,
+    ),
+    counter(
+      'promhive_log_records_lost_total',
+      'Records of the log that shards had to do without, because it was damaged.',
+      storage.workers.recordsLost,
+    ),
+    counter('promhive_log_records_total', 'Records this node has appended to the logs of shards.', storage.appender.recordsAppended),
+    counter('promhive_log_bytes_total', 'Bytes this node has appended to the logs of shards.', storage.appender.bytesAppended),
+    counter(
+      'promhive_appends_refused_total',
+      'Appends rejected because too many samples were waiting for the log.',
+      storage.appender.appendsRefused,
+    ),
+  ]
+}
+
+/** Startup, retention, compaction of stale series, and failures. */
+function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]): MetricFamily[] {
+  const { blocks: retention } = storage.settings
+  return [
+    counter(
+      'prometheus_tsdb_stale_series_compactions_triggered_total',
+      'Total number of triggered stale series compactions.',
+      storage.staleSeriesCompactions,
+    ),
+    gauge('prometheus_tsdb_data_replay_duration_seconds', 'Time taken to replay the data on disk.', storage.openedMs / 1000),
+    gauge(
+      'prometheus_tsdb_clean_start',
+      '-1: lockfile is disabled. 0: a lockfile from a previous execution was replaced. 1: lockfile creation was clean',
+      storage.cleanStart ? 1 : 0,
+    ),
+    gauge(
+      'prometheus_tsdb_retention_limit_bytes',
+      'Max number of bytes to be retained in the tsdb blocks, configured 0 means disabled',
+      retention.retentionBytes,
+    ),
+    gauge('prometheus_tsdb_retention_limit_seconds', 'How long to retain samples in storage.', retention.retentionMs / 1000),
+    gauge(
+      'prometheus_tsdb_retention_limit_percentage',
+      'Max percentage of total storage space to be retained in the tsdb blocks, configured 0 means disabled',
+      retention.retentionPercentage,
+    ),
+    counter(
+      'promhive_storage_files_damaged_total',
+      'Files found damaged that no other metric counts: of blocks when they are read, layout, progress of deletions, the head of a Prometheus.',
+      storage.filesDamaged + sum(workers, (worker) => worker.filesDamaged),
+    ),
+    counter('promhive_storage_worker_restarts_total', 'Starts of storage workers that had ended.', storage.workers.restarts),
+  ]
+}
+
+function sum(workers: readonly WorkerStatus[], of: (worker: WorkerStatus) => number): number {
+  return workers.reduce((total, worker) => total + of(worker), 0)
 }
 
 function finite(ms: number): number {

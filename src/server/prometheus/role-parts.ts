@@ -1,0 +1,287 @@
+// Creates the parts that roles.ts runs, from flags and ports.
+import { smallest } from '../../base/extremes.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { MetricsRegistry } from '../../base/metrics.ts'
+import type { Tracer } from '../../base/span.ts'
+import { printLabels } from '../../model/labels.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { namedHttp, type Http } from '../../ports/http.ts'
+import type { Keys } from '../../ports/keys.ts'
+import type { OpenLineFile } from '../../ports/line-file.ts'
+import type { Programs } from '../../ports/programs.ts'
+import type { Random } from '../../ports/random.ts'
+import type { Resolver } from '../../ports/resolver.ts'
+import type { Sockets } from '../../ports/sockets.ts'
+import type { Watcher } from '../../ports/watcher.ts'
+import { compileRelabel } from '../../relabel/relabel.ts'
+import type { RelabelRule } from '../../relabel/rule.ts'
+import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
+import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
+import { discoveryMetrics } from '../../discovery/metrics.ts'
+import { offsetSeed } from '../../scrape/target.ts'
+import { questions } from '../../../protocols/bus/control.ts'
+import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
+import type { Membership, WorkShare } from '../../../actors/membership/membership.ts'
+import { Notifier, type NotifierDependencies } from '../../../actors/notifier/notifier.ts'
+import type { ActiveQueries } from '../../../actors/query/active-queries.ts'
+import type { QueryLog } from '../../../actors/query/query-log.ts'
+import { QueryService } from '../../../actors/query/query-service.ts'
+import type { Bus, SentName, VersionedValue } from '../../../cluster/ports.ts'
+import type { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
+import { RuleManager } from '../../../actors/rule-group/manager.ts'
+import type { Pauses } from '../../../actors/runtime/pauses.ts'
+import type { ActorRuntime } from '../../../actors/runtime/runtime.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import type { HistoryQueries } from '../../../actors/history/querying.ts'
+import { RemoteRead } from '../../../actors/remote-read/reader.ts'
+import { RemoteWrite } from '../../../actors/remote-write/manager.ts'
+import { awsClient } from '../../../actors/remote-write/signed-client.ts'
+import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
+import { buildInfo } from './build-info.ts'
+import type { Loaded } from './configuration.ts'
+import { failureLogs } from './failure-log.ts'
+import type { Settings } from './settings.ts'
+import type { AskOwn } from '../hive/ask-everyone.ts'
+import type { Storage } from '../storage/storage.ts'
+
+export type RolePorts = Readonly<{
+  clock: Clock
+  random: Random
+  disk: Disk
+  http: Http
+  /** An HTTP client for requests that are traced; default: requests are not traced. */
+  tracedHttp?: Http
+  tracer?: Tracer
+  resolver: Resolver
+  sockets: Sockets
+  keys: Keys
+  watcher: Watcher
+  environment: DiscoveryPorts['environment']
+  programs: Programs
+  openLineFile: OpenLineFile
+  hostname: string
+  metrics: MetricsRegistry
+  logger: Logger
+  /** The hive with which this node shares targets and rule groups; null if it is alone. `work` replaces that of the membership, for the simulator. */
+  hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; sent: (name: SentName) => VersionedValue }> | null
+  /** Queries samples in a bucket; default: there is no bucket. */
+  history?: HistoryQueries
+  /** Takes alerts in this process; null if it has no Alertmanager. */
+  ownAlertmanager: NotifierDependencies<RelabelRule>['own']
+}>
+
+/** What all parts are created from. */
+export type RoleContext = Readonly<{
+  settings: Settings
+  storage: Storage
+  ports: RolePorts
+  runtime: ActorRuntime
+  /** The configuration in use. */
+  loaded: () => Loaded
+}>
+
+const userAgent = `Prometheus/${buildInfo.version}`
+
+export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
+  const { clock, metrics, logger } = ports
+  return new RemoteRead({
+    clock,
+    http: ports.tracedHttp ?? ports.http,
+    metrics,
+    logger: logger.child({ component: 'remote' }),
+    userAgent,
+    localStartMs: async () => {
+      const blocks = (await storage.holders.askAll(operations.blocks, null)).flat()
+      // The first block may begin before its samples do. Without blocks, nothing is known to be complete
+      return Math.min(clock.nowMs(), smallest(blocks.map((meta) => Number(meta['minTime'])))) + storage.chunkRangeMs * 2
+    },
+  })
+}
+
+export function createQueries(
+  { settings: { flags, features, promql }, storage, ports, loaded }: RoleContext,
+  { remote, log, active }: Readonly<{ remote: RemoteRead; log: QueryLog; active: ActiveQueries }>,
+): QueryService {
+  const { clock, metrics, logger } = ports
+  return new QueryService({
+    clock,
+    metrics,
+    remote,
+    ...(ports.history !== undefined && { history: ports.history }),
+    log,
+    active,
+    workers: storage.workers,
+    holders: storage.holders,
+    logger: logger.child({ component: 'query engine' }),
+    promql,
+    timeoutMs: flags['query.timeout'],
+    concurrencyMax: flags['query.max-concurrency'],
+    samplesMax: flags['query.max-samples'],
+    lookbackMs: flags['query.lookback-delta'],
+    evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
+    costLimits: () => (features.has('query-cost') ? loaded().config.global.queryLimits : null),
+  })
+}
+
+export function createNotifier({ settings: { flags }, ports, runtime }: RoleContext): Notifier<RelabelRule> {
+  const { clock, http, metrics, logger } = ports
+  return new Notifier<RelabelRule>({
+    clock,
+    metrics,
+    runtime,
+    http,
+    logger: logger.child({ component: 'notifier' }),
+    flags: {
+      queueCapacity: flags['alertmanager.notification-queue-capacity'],
+      batchSize: flags['alertmanager.notification-batch-size'],
+      drainOnShutdown: flags['alertmanager.drain-notification-queue-on-shutdown'],
+    },
+    compileRelabel: (rules) => {
+      const compiled = compileRelabel(rules)
+      return (labels) => compiled.apply(labels)
+    },
+    userAgent,
+    signed: (client, sigv4) => awsClient(client, sigv4, http, ports, userAgent),
+    own: ports.ownAlertmanager,
+  })
+}
+
+/** Which targets and rule groups this node works on: those that are not paused, and in a hive only its share. */
+function workOf({ hive }: RolePorts, pauses: Pauses): Readonly<{ pauses: Pauses; share?: WorkShare }> {
+  return { pauses, ...(hive !== null && { share: hive.work ?? hive.membership.work }) }
+}
+
+export function createRules(
+  { settings: { flags, features, promql, externalUrl }, storage, ports, runtime }: RoleContext,
+  {
+    queries,
+    notifier,
+    pauses,
+    firing,
+  }: Readonly<{ queries: QueryService; notifier: Notifier<RelabelRule>; pauses: Pauses; firing: FiringAlerts | null }>,
+): RuleManager {
+  const { clock, metrics, logger } = ports
+  return new RuleManager({
+    clock,
+    metrics,
+    runtime,
+    ...workOf(ports, pauses),
+    ...(firing !== null && { firing }),
+    query: (expr, timeMs, signal, origin) => queries.ruleQuery(expr, timeMs, signal, origin),
+    selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
+    appender: storage.appender,
+    send: (alerts) => notifier.send(alerts),
+    logger: logger.child({ component: 'rule manager' }),
+    ...(ports.tracer !== undefined && { tracer: ports.tracer }),
+    flags: {
+      externalUrl,
+      resendDelayMs: flags['rules.alert.resend-delay'],
+      outageToleranceMs: flags['rules.alert.for-outage-tolerance'],
+      forGracePeriodMs: flags['rules.alert.for-grace-period'],
+      maxConcurrentEvals: flags['rules.max-concurrent-evals'],
+      concurrentEvals: features.has('concurrent-rule-eval'),
+      // Resources of prometheus-operator arrive after the start, and their alerts must continue then
+      restoreNewRuleGroups: flags['kubernetes.monitors'],
+      typeAndUnitLabels: features.has('type-and-unit-labels'),
+      autoRecordingMetadata: features.has('auto-recording-metadata'),
+    },
+    features: promql,
+  })
+}
+
+export function createScrapes({ settings, storage, ports, runtime, loaded }: RoleContext, pauses: Pauses): ScrapeManager {
+  const { flags, features } = settings
+  const { clock, random, http, hive, metrics, logger } = ports
+  const scrapeLogger = logger.child({ component: 'scrape manager' })
+  return new ScrapeManager({
+    clock,
+    metrics,
+    runtime,
+    ...workOf(ports, pauses),
+    appender: storage.appender.lingering(),
+    http,
+    logger: scrapeLogger,
+    features: {
+      createdTimestampZeroIngestion: features.has('created-timestamp-zero-ingestion'),
+      startTimes: features.has('st-storage'),
+      synthesizesStarts: features.has('st-synthesis'),
+      typeAndUnitLabels: features.has('type-and-unit-labels'),
+      metadataRelabeling: features.has('metadata-relabeling'),
+      zstd: features.has('zstd-scrape'),
+      openMetrics2: features.has('openmetrics2'),
+      // An agent stores no exemplars, but sends them
+      exemplarStorage: features.has('exemplar-storage') || settings.isAgent,
+      timestampToleranceMs: timestampToleranceOf(settings),
+    },
+    offsetSeed: offsetSeed(hive?.membership.table.hive ?? ports.hostname, printLabels(loaded().config.global.externalLabels)),
+    hashSeed: random.below(0x7fffffff),
+    userAgent,
+    openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
+    discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
+  })
+}
+
+/** How far the time of samples may be moved to that of the slot. Targets share slots, so there is no limit unless a flag sets one. */
+function timestampToleranceOf({ flags, given }: Settings): number {
+  if (!flags['scrape.adjust-timestamps']) return 0
+  return given.has('scrape.timestamp-tolerance') ? flags['scrape.timestamp-tolerance'] : Infinity
+}
+
+/** @param askAll queries all nodes of a hive. */
+export function createRemoteWrite(context: RoleContext, askOwn: AskOwn, askAll: AskOwn): Pick<RemoteWrite, 'apply' | 'stop'> {
+  const { settings, storage, ports } = context
+  const { flags, features } = settings
+  const { clock, disk, metrics, logger } = ports
+  const remoteWrite = {
+    metadata: () => metadataOf(context, askOwn),
+    dataDirectory: settings.dataDirectory,
+    disk,
+    clock,
+    http: ports.tracedHttp ?? ports.http,
+    metrics,
+    logger: logger.child({ component: 'remote' }),
+    userAgent,
+    typeAndUnitLabels: features.has('type-and-unit-labels'),
+    environment: ports.environment,
+    keys: ports.keys,
+    flushDeadlineMs: flags['storage.remote.flush-deadline'],
+    ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'] }),
+  }
+  return storage.log === null
+    ? storage.hive!.remoteWrite(storage.workers, {
+        remoteWrite,
+        allMetadata: () => metadataOf(context, askAll),
+      })
+    : new RemoteWrite({
+        ...remoteWrite,
+        log: storage.log,
+        announced: (shard) => storage.workers.askOwner(shard, operations.announced, { shard }),
+      })
+}
+
+/** The metadata that remote write sends: that of targets and of recording rules. */
+async function metadataOf({ settings: { features }, loaded }: RoleContext, ask: AskOwn): Promise<readonly SentMetadata[]> {
+  const targets = await ask(questions.metadata, '')
+  const byMetric = new Map<string, SentMetadata>()
+  for (const { entries } of targets)
+    for (const { metric, type, help, unit } of entries) byMetric.set(metric, { family: metric, type, help, unit })
+  for (const { rules } of loaded().groups)
+    for (const rule of rules)
+      if (rule.kind === 'record' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
+  if (!features.has('auto-recording-metadata')) return [...byMetric.values()]
+  // The node that evaluates a recording rule knows the metadata of its series
+  for (const { rules } of await ask(questions.ruleGroups, null))
+    for (const rule of rules)
+      if (rule.kind === 'recording' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
+  return [...byMetric.values()]
+}
+
+export function createDiscoveryPorts(ports: RolePorts): Omit<DiscoveryPorts, 'trouble'> {
+  const { clock, disk, http, resolver, sockets, keys, watcher, environment, hostname, metrics, logger } = ports
+  const log = logger.child({ component: 'discovery manager' })
+  const machine = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
+  const ofDiscovery = discoveryMetrics(metrics)
+  const kubernetes = new SharedWatches({ http: namedHttp(http, 'kubernetes_sd'), clock, programs: ports.programs }, ofDiscovery.kubernetes)
+  return { ...machine, kubernetes, log, metrics: ofDiscovery, userAgent }
+}
