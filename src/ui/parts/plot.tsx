@@ -77,8 +77,6 @@ export function Plot({
   useEffect(() => {
     const box = place.current
     if (box === null) return
-    const [ink, rule] = [colorNamed('quiet'), colorNamed('rule')]
-    const axis = { stroke: ink, grid: { stroke: rule, width: 1 }, ticks: { stroke: rule, width: 1 }, font: '12px system-ui, sans-serif' }
     const plot = new uPlot(
       {
         width: box.clientWidth,
@@ -95,27 +93,8 @@ export function Plot({
           x: { min: startMs / 1000, max: endMs / 1000 },
           y: { range: (_plot, min, max) => rangeOf(min, max, threshold, isStacked, lowest) },
         },
-        axes: [
-          { ...axis, space: 80, values: timeTicks },
-          {
-            ...axis,
-            size: () => (latest.current.unit === '' ? 64 : 80),
-            incrs: () => (/^(bytes|binBps)$/.test(latest.current.unit) ? powersOfTwo : decimalSteps),
-            values: (_plot, ticks) => ticksWithUnit(ticks, latest.current.unit),
-          },
-        ],
-        series: [
-          {},
-          ...data.slice(1).map((_, i) => ({
-            stroke: colorOf(looks?.[i]?.color ?? i),
-            width: lineWidth,
-            ...(looks?.[i]?.isDashed === true && { dash: [5, 4] }),
-            ...(isStacked && { fill: `${colorOf(i)}55` }),
-            spanGaps: false,
-            show: only === null || only === i,
-            points: { show: (self: uPlot, series: number) => isLonely(self.data[series]!) },
-          })),
-        ],
+        axes: axesOf(() => latest.current.unit),
+        series: seriesOf(data, looks, isStacked, only),
         hooks: {
           drawClear: [(self) => drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') })],
           draw: [(self) => threshold !== null && drawThreshold(self, threshold, latest.current.unit, colorNamed('bad'))],
@@ -183,6 +162,36 @@ export function Plot({
 }
 
 const lineWidth = 1.5
+
+/** @param unit is called for each drawing, because the unit may become known later. */
+function axesOf(unit: () => string): uPlot.Axis[] {
+  const [ink, rule] = [colorNamed('quiet'), colorNamed('rule')]
+  const axis = { stroke: ink, grid: { stroke: rule, width: 1 }, ticks: { stroke: rule, width: 1 }, font: '12px system-ui, sans-serif' }
+  return [
+    { ...axis, space: 80, values: timeTicks },
+    {
+      ...axis,
+      size: () => (unit() === '' ? 64 : 80),
+      incrs: () => (/^(bytes|binBps)$/.test(unit()) ? powersOfTwo : decimalSteps),
+      values: (_plot, ticks) => ticksWithUnit(ticks, unit()),
+    },
+  ]
+}
+
+function seriesOf(data: Columns, looks: PlotProps['looks'], isStacked: boolean, only: number | null): uPlot.Series[] {
+  return [
+    {},
+    ...data.slice(1).map((_, i) => ({
+      stroke: colorOf(looks?.[i]?.color ?? i),
+      width: lineWidth,
+      ...(looks?.[i]?.isDashed === true && { dash: [5, 4] }),
+      ...(isStacked && { fill: `${colorOf(i)}55` }),
+      spanGaps: false,
+      show: only === null || only === i,
+      points: { show: (self: uPlot, series: number) => isLonely(self.data[series]!) },
+    })),
+  ]
+}
 
 /** Makes the line under the pointer thicker than the others. */
 export function emphasize(series: readonly { width?: number }[], line: number | null): void {

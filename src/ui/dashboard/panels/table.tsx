@@ -54,17 +54,7 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
   })
   return (
     <>
-      {tables.length > 1 && (
-        <Choice
-          aria-label="Table"
-          value={String(chosen)}
-          choose={(i) => choose(Number(i))}
-          options={tables.map(({ ref, fields }, i) => {
-            const named = fields.find(({ legend }) => legend !== '')
-            return [String(i), named?.legend.slice(0, 100) ?? (ref || `Table ${i + 1}`)]
-          })}
-        />
-      )}
+      {tables.length > 1 && <TableChoice tables={tables} chosen={chosen} choose={choose} />}
       <div class="table-of" tabIndex={0} role="group" aria-label={panel.title || 'Table'}>
         <table>
           {!hidesHeader && (
@@ -147,6 +137,20 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
         {count > rows && <Button onClick={() => setRows(rows + 5 * rowsStep)}>{count - rows} more</Button>}
       </div>
     </>
+  )
+}
+
+function TableChoice({ tables, chosen, choose }: { tables: readonly Frame[]; chosen: number; choose: (index: number) => void }) {
+  return (
+    <Choice
+      aria-label="Table"
+      value={String(chosen)}
+      choose={(i) => choose(Number(i))}
+      options={tables.map(({ ref, fields }, i) => {
+        const named = fields.find(({ legend }) => legend !== '')
+        return [String(i), named?.legend.slice(0, 100) ?? (ref || `Table ${i + 1}`)]
+      })}
+    />
   )
 }
 

@@ -46,27 +46,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const tab = tabOf(read('tab'), isEmpty)
   const rangeText = read('range_input') || '1h'
   const end = read('end_input') || read('moment_input')
-  const shown = exprs.join('\0')
-  /** The key of the draft that belongs to these expressions in this panel. */
-  const draftKey = `${prefix}${shown}`
-  const [typed, setTyped] = useState<readonly string[]>(() => draft(draftKey)?.split('\0') ?? exprs)
-  const [version, setVersion] = useState(0)
-  /** The last expressions that this panel wrote into the URL. The URL changes after this, when the user may already have typed more. */
-  const known = useRef(shown)
-  const latest = useRef(typed)
-  latest.current = typed
-  const write = (at: number, text: string): void => {
-    latest.current = latest.current.with(at, text)
-    setTyped(latest.current)
-    const all = latest.current.join('\0')
-    keepDraft(draftKey, all === shown ? null : all)
-  }
-  useEffect(() => {
-    if (known.current === shown) return
-    known.current = shown
-    setTyped(exprs)
-    setVersion((count) => count + 1)
-  }, [shown])
+  const { typed, version, write, replace, submit } = useTypedExpressions(prefix, exprs)
   const rangeMs = readDuration(rangeText) ?? 3_600_000
   const resolution = readResolution(read)
   const asked: Asked = {
@@ -80,19 +60,17 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const queries = useQueries(asked, tab === 'explain')
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
   const run = (): void => {
-    const wanted = latest.current
+    const { wanted, isChanged } = submit()
     if (isOn('history')) for (const expr of wanted) noteQuery(expr)
-    if (wanted.join('\0') === shown) return queries.again()
-    known.current = wanted.join('\0')
-    keepDraft(draftKey, null)
-    set({ expr: wanted, tab })
+    if (isChanged) set({ expr: wanted, tab })
+    else queries.again()
   }
   const [remark, setRemark] = useState('')
   const [isSaving, setSaving] = useState(false)
   const format = (): void => {
     setRemark('')
     Promise.all(typed.map(async (query) => (query.trim() === '' ? '' : (await ask<string>('api/v1/format_query', { query })).data))).then(
-      (texts) => (setTyped(texts), setVersion((count) => count + 1)),
+      replace,
       (thrown: unknown) => setRemark(thrown instanceof Error ? thrown.message : String(thrown)),
     )
   }
@@ -116,17 +94,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
               wantsEditor={isEmpty || isAnswered || tab === 'explain'}
               label={typed.length > 1 ? `Expression ${letters[i % letters.length]}` : 'Expression'}
             />
-            {i === 0 &&
-              (queries.isRunning ? (
-                // a separate element: if it became the button below, the click would submit the form
-                <Button key="cancel" onClick={queries.cancel}>
-                  Cancel
-                </Button>
-              ) : (
-                <button key="run" type="submit" class="main">
-                  Run
-                </button>
-              ))}
+            {i === 0 && <RunButton isRunning={queries.isRunning} cancel={queries.cancel} />}
             {(typed.length > 1 || remove !== null) && (
               <Button
                 aria-label={typed.length > 1 ? `Remove expression ${letters[i % letters.length]}` : 'Remove this panel'}
@@ -184,18 +152,77 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
         />
       )}
       {read('show_tree') === '1' && tab !== 'explain' && !isEmpty && (
-        <>
-          <div class="bar">
-            <h2>Part by part</h2>
-            <Button class="plain" onClick={() => set({ show_tree: '0' }, true)}>
-              Hide
-            </Button>
-          </div>
-          <Explained exprs={exprs} timeMs={asked.endMs} />
-        </>
+        <ExpressionTree exprs={exprs} timeMs={asked.endMs} hide={() => set({ show_tree: '0' }, true)} />
       )}
       {isEmpty && <p class="hint">Type an expression and press Enter. Shift and Enter begins a new line. Explore shows what there is.</p>}
     </section>
+  )
+}
+
+/** The expressions as the user has typed them, which are kept as a draft until they run. @param exprs those in the URL. */
+function useTypedExpressions(prefix: string, exprs: readonly string[]) {
+  const shown = exprs.join('\0')
+  /** The key of the draft that belongs to these expressions in this panel. */
+  const draftKey = `${prefix}${shown}`
+  const [typed, setTyped] = useState<readonly string[]>(() => draft(draftKey)?.split('\0') ?? exprs)
+  const [version, setVersion] = useState(0)
+  /** The last expressions that this panel wrote into the URL. The URL changes after this, when the user may already have typed more. */
+  const known = useRef(shown)
+  const latest = useRef(typed)
+  latest.current = typed
+  const write = (at: number, text: string): void => {
+    latest.current = latest.current.with(at, text)
+    setTyped(latest.current)
+    const all = latest.current.join('\0')
+    keepDraft(draftKey, all === shown ? null : all)
+  }
+  /** Also replaces the text in the editors. */
+  const replace = (texts: readonly string[]): void => {
+    setTyped(texts)
+    setVersion((count) => count + 1)
+  }
+  useEffect(() => {
+    if (known.current === shown) return
+    known.current = shown
+    replace(exprs)
+  }, [shown])
+  /** Ends the draft. If the expressions have changed, the caller must write them into the URL. */
+  const submit = (): Readonly<{ wanted: readonly string[]; isChanged: boolean }> => {
+    const wanted = latest.current
+    const isChanged = wanted.join('\0') !== shown
+    if (isChanged) {
+      known.current = wanted.join('\0')
+      keepDraft(draftKey, null)
+    }
+    return { wanted, isChanged }
+  }
+  return { typed, version, write, replace, submit }
+}
+
+function RunButton({ isRunning, cancel }: { isRunning: boolean; cancel: () => void }) {
+  return isRunning ? (
+    // a separate element: if it became the button below, the click would submit the form
+    <Button key="cancel" onClick={cancel}>
+      Cancel
+    </Button>
+  ) : (
+    <button key="run" type="submit" class="main">
+      Run
+    </button>
+  )
+}
+
+function ExpressionTree({ exprs, timeMs, hide }: { exprs: readonly string[]; timeMs: number | null; hide: () => void }) {
+  return (
+    <>
+      <div class="bar">
+        <h2>Part by part</h2>
+        <Button class="plain" onClick={hide}>
+          Hide
+        </Button>
+      </div>
+      <Explained exprs={exprs} timeMs={timeMs} />
+    </>
   )
 }
 

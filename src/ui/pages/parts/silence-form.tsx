@@ -42,38 +42,11 @@ export function SilenceForm({
     keepDraft(draftKey, null)
     done(made)
   }
-  const [found, setFound] = useState<readonly SentAlert[] | null>(null)
-  const [told, setTold] = useState<readonly DecisionAnswer[]>([])
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
   const matchers = readMatchers(text)
   const spanMs = readDuration(span)
-  useEffect(() => {
-    setFound(null)
-    setTold([])
-    if (matchers === null || matchers.length === 0) return
-    const own = new AbortController()
-    const timer = window.setTimeout(() => {
-      const filter = matchers.map(matcherText)
-      ask<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { filter }, own.signal).then(
-        ({ data }) => (setFound(data), setProblem('')),
-        (thrown: unknown) => own.signal.aborted || setProblem(String((thrown as Error).message)),
-      )
-      // only Promhive's Alertmanager stores decisions
-      ask<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionAnswer[] }>[] }>>(
-        alertmanagerPath('api/promhive/decisions'),
-        { filter },
-        own.signal,
-      ).then(
-        ({ data }) => setTold(messagesOf(data.groups.flatMap(({ decisions }) => decisions))),
-        () => {},
-      )
-    }, 250)
-    return () => {
-      window.clearTimeout(timer)
-      own.abort()
-    }
-  }, [text])
+  const { found, notifications } = useMatches(text, setProblem)
   const send = async (): Promise<void> => {
     setSending(true)
     try {
@@ -155,6 +128,48 @@ export function SilenceForm({
         <Button onClick={() => leave('')}>Cancel</Button>
         {!isReady && <span class="hint">Still missing: {missing.join(', ')}.</span>}
       </div>
+      <Matches found={found} notifications={notifications} />
+    </form>
+  )
+}
+
+/** The alerts that these matchers select, and the notifications sent about them. Requested after a pause in typing. */
+function useMatches(text: string, setProblem: (text: string) => void) {
+  const [found, setFound] = useState<readonly SentAlert[] | null>(null)
+  const [notifications, setNotifications] = useState<readonly DecisionAnswer[]>([])
+  useEffect(() => {
+    setFound(null)
+    setNotifications([])
+    const matchers = readMatchers(text)
+    if (matchers === null || matchers.length === 0) return
+    const own = new AbortController()
+    const timer = window.setTimeout(() => {
+      const filter = matchers.map(matcherText)
+      ask<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { filter }, own.signal).then(
+        ({ data }) => (setFound(data), setProblem('')),
+        (thrown: unknown) => own.signal.aborted || setProblem(String((thrown as Error).message)),
+      )
+      // only Promhive's Alertmanager stores decisions
+      ask<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionAnswer[] }>[] }>>(
+        alertmanagerPath('api/promhive/decisions'),
+        { filter },
+        own.signal,
+      ).then(
+        ({ data }) => setNotifications(messagesOf(data.groups.flatMap(({ decisions }) => decisions))),
+        () => {},
+      )
+    }, 250)
+    return () => {
+      window.clearTimeout(timer)
+      own.abort()
+    }
+  }, [text])
+  return { found, notifications }
+}
+
+function Matches({ found, notifications }: ReturnType<typeof useMatches>) {
+  return (
+    <>
       <p role="status">
         {found !== null &&
           (found.length === 0
@@ -169,13 +184,13 @@ export function SilenceForm({
         </p>
       ))}
       {found !== null && found.length > 10 && <p class="hint">and {found.length - 10} more</p>}
-      {told.length > 0 && (
+      {notifications.length > 0 && (
         <p class="hint">
-          In the last week {told.length === 1 ? 'one message' : `${told.length} messages`} told somebody of such alerts, the last at{' '}
-          {clockText(told[0]!.at)}.
+          In the last week {notifications.length === 1 ? 'one message' : `${notifications.length} messages`} told somebody of such alerts,
+          the last at {clockText(notifications[0]!.at)}.
         </p>
       )}
-    </form>
+    </>
   )
 }
 
