@@ -116,10 +116,11 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
       if (from > endMs - 2 * windowMs) await write(server, 'a', late)
       for (const name of names) await write(server, name, times)
       const reached = times.at(-1)!
-      // each window that is cut begins a segment of the log; enough of them make a checkpoint
+      // Each compaction ends by starting a WAL segment, and enough segments make a checkpoint. Samples that arrive
+      // earlier would extend the running compaction instead of starting another
       const cut = Math.floor((reached - windowMs / 2 - startMs) / windowMs)
       if (cut > 0)
-        await untilCompacted('a block', async () => (await server.metric('prometheus_tsdb_head_truncations_total'))! >= cut, server)
+        await untilCompacted('a segment', async () => (await server.metric('prometheus_tsdb_wal_segment_current'))! >= cut, server)
     }
     const log = join(home.dataDirectory, 'wal')
     await untilCompacted('a checkpoint', () => readdirSync(log).some((name) => /^checkpoint\.\d+$/.test(name)), server)
