@@ -150,8 +150,12 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     await tile('Logs').getByText('not shown: log lines from Loki').waitFor()
     await tile('Mistake').getByText('parse error').waitFor()
     await page.getByText('onerror').first().waitFor()
+    await page.getByText('not shown: what stands in <script>, what stands in <iframe>, pictures').waitFor()
+    await page.getByText('set online=3, <b> and on').waitFor()
     expect(await page.locator('main img, main iframe, main script, a[href^="javascript"]').count()).toBe(0)
     expect(await page.locator('main a[href="https://example.org/"]').getAttribute('rel')).toBe('noopener noreferrer')
+    expect(await page.getByRole('link', { name: 'on', exact: true }).getAttribute('href')).toMatch(/^dashboard\?uid=shop&from=/)
+    expect(await page.locator('.text-of h4').allTextContents()).toEqual(['Heading', 'Title'])
     expect(await page.title()).toContain('onerror')
     complaints.splice(0) // the browser itself tells of the answer 400
   })

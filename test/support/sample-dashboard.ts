@@ -86,7 +86,10 @@ export const hostileDashboard = {
       options: { mode: 'html', content: `<h1>Heading</h1>${markup}<a href="javascript:alert(1)">bad</a> <a href="https://example.org/">good</a><iframe src="https://example.org"></iframe><p style="position:fixed">${'$'}{x}</p>` }, // prettier-ignore
     }),
     panel('text', '', [0, 13, 12, 4], '', {
-      options: { mode: 'markdown', content: `# Title\n\n- **one**\n- [two](javascript:alert(1))\n\n${markup}` },
+      options: {
+        mode: 'markdown',
+        content: `# Title\n\n- **one**\n- [two](javascript:alert(1))\n\nset online=3, \`<b>\` and [on](d/shop?\${__url_time_range})\n\n${markup}`,
+      },
     }),
     panel('barchart', 'Columns', [12, 13, 6, 4], wave(3, 1, 'x')),
     panel('histogram', 'Histogram', [18, 13, 6, 4], wave(3, 1, 'x')),

@@ -4,6 +4,8 @@ import { htmlOf } from '../../../../src/ui/dashboard/markdown.ts'
 
 it.each([
   ['[a](https://b.c/d_(e) "title") f', '<a href="https://b.c/d_(e)">a</a> f'],
+  ['[a](d/b?${__url_time_range}&c="d")', '<a href="d/b?${__url_time_range}&c=&quot;d&quot;">a</a>'],
+  ['- a\n  - b', '<li>a<ul>\n<li>b</li>'],
   ['![a](b.png)', '<img alt="a">'],
   ['[two](javascript:alert(1))', '<a href="javascript:alert(1)">two</a>'],
 ])('%s', (text, html) => { expect(htmlOf(text)).toContain(html) }) // prettier-ignore
@@ -12,4 +14,8 @@ it('a text without an end is read at once', () => {
   const startMs = performance.now()
   for (const part of ['[', '[a](b', '[a](b ', '![', '`', '**a', '(http://a']) htmlOf(part.repeat(20_000))
   expect(performance.now() - startMs).toBeLessThan(10_000)
+})
+
+it('nesting beyond the stack is refused', () => {
+  expect(htmlOf('>'.repeat(20_000))).toBeNull()
 })

@@ -1,0 +1,54 @@
+// Cleans the HTML of text panels. DOMPurify leaves only elements and attributes that neither run nor load anything.
+import purify from 'dompurify'
+import type { Followed } from './links.ts'
+
+const kept = ['a', 'img', 'div', 'center', 'h1', 'h2', 'h3', 'h4', 'h5', 'h6', 'p', 'ul', 'ol', 'li', 'b', 'strong', 'i', 'em', 'del', 'code', 'pre', 'blockquote', 'table', 'thead', 'tbody', 'tr', 'th', 'td', 'br', 'hr', 'small', 'sub', 'sup', 'dl', 'dt', 'dd'] // prettier-ignore
+/** Elements whose content is not text, and is removed as well. */
+const dropped = ['script', 'style', 'template', 'iframe', 'object', 'embed', 'svg', 'math', 'noscript', 'head', 'title', 'form', 'select', 'video', 'audio'] // prettier-ignore
+const elementsMax = 5_000
+/** The browser reports these attributes as violations of the content security policy while parsing, before they are removed. */
+const reported = /\s(?:on\w+|style)\s*=\s*(?:"[^"]*"|'[^']*'|[^\s>]+)/gi
+
+/** The nodes to show, and descriptions of what was left out. */
+export type Sanitized = Readonly<{ nodes: DocumentFragment; missing: readonly string[] }>
+
+/** @param linkOf resolves an address; null if it must not be followed. */
+export function sanitize(html: string, linkOf: (url: string) => Followed | null): Sanitized {
+  const nodes = purify.sanitize(
+    html.replace(/<[a-z][^<>]*>/gi, (tag) => tag.replace(reported, ' ')),
+    {
+      ALLOWED_TAGS: kept,
+      ALLOWED_ATTR: ['href', 'alt', 'start'],
+      ALLOW_ARIA_ATTR: false,
+      ALLOW_DATA_ATTR: false,
+      FORBID_CONTENTS: dropped,
+      RETURN_DOM_FRAGMENT: true,
+    },
+  )
+  if (nodes === null) return { nodes: new DocumentFragment(), missing: ['the text'] }
+  const removed = purify.removed.map((entry) => ('element' in entry ? entry.element.nodeName.toLowerCase() : ''))
+  const missing = new Set(removed.filter((name) => dropped.includes(name)).map((name) => `what stands in <${name}>`))
+  for (const element of [...nodes.querySelectorAll('*')].slice(elementsMax)) element.remove()
+  for (const image of nodes.querySelectorAll('img')) {
+    if (image.alt === '') missing.add('pictures')
+    image.replaceWith(image.alt)
+  }
+  for (const anchor of nodes.querySelectorAll('a')) {
+    const link = linkOf(anchor.getAttribute('href') ?? '')
+    if (link === null || anchor.textContent === '') anchor.replaceWith(childrenOf(anchor))
+    else Object.assign(anchor, { href: link.href }, link.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })
+  }
+  // The page has its own headings of higher levels
+  for (const heading of nodes.querySelectorAll('h1, h2, h3, h5, h6')) {
+    const lower = document.createElement('h4')
+    lower.append(childrenOf(heading))
+    heading.replaceWith(lower)
+  }
+  return { nodes, missing: [...missing] }
+}
+
+function childrenOf(element: Element): DocumentFragment {
+  const range = element.ownerDocument.createRange()
+  range.selectNodeContents(element)
+  return range.extractContents()
+}
