@@ -1,15 +1,10 @@
 // Silences in the format in which Alertmanagers store and send them: MeshSilence of silence.proto, since 0.15.
-//
-//   silence 1  id 1 · matchers 2 · starts 3 · ends 4 · updated 5 · comments 7 (old) · author 8 · comment 9 · annotations 10 · matcher sets 11
-//   expires 2  when the silence may be deleted
-//   remember 100  until when peers may still send older versions; a field of Promhive that other programs ignore
-//
 // Matchers are written twice: as sets, and the first set again in the old field for peers before 0.32.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Matcher, MatchKind } from '../../src/model/matcher.ts'
-import { ProtoReader, type ProtoWriter } from '../remote/protobuf.ts'
+import { protoFile } from '../proto-file.ts'
 import { encodeDelimited } from './delimited.ts'
-import { nsToMs, readTimestamp, writeTimestamp } from './timestamp.ts'
+import { nsToMs, nsToTimestamp, timestampMessage, timestampToNs, type Timestamp } from './timestamp.ts'
 
 export type Silence = Readonly<{
   id: string
@@ -39,153 +34,96 @@ export type MeshSilence = Readonly<{
 const kinds: readonly MatchKind[] = ['=', '=~', '!=', '!~']
 const nothing = new Uint8Array(0)
 
+const file = protoFile(`
+  message MeshSilence {
+    bytes silence = 1;          // a Silence, to which its unknown fields are appended
+    Timestamp expires_at = 2;   // when the silence may be deleted
+    Timestamp remember = 100;   // a field of Promhive that other programs ignore
+  }
+  message Silence {
+    string id = 1; repeated Matcher matchers = 2; Timestamp starts_at = 3; Timestamp ends_at = 4; Timestamp updated_at = 5;
+    repeated Comment comments = 7;   // before 0.15
+    string created_by = 8; string comment = 9; repeated Annotation annotations = 10; repeated MatcherSet matcher_sets = 11;
+  }
+  message MatcherSet { repeated Matcher matchers = 1; }
+  message Matcher { uint32 type = 1; string name = 2; string value = 3; }
+  message Comment { string author = 1; string comment = 2; }
+  message Annotation { string name = 1; string value = 2; }
+  ${timestampMessage}
+`)
+type MatcherMessage = Readonly<{ type: number; name: string; value: string }>
+const meshType = file<{ silence: Uint8Array; expiresAt: Timestamp; remember: Timestamp }>('MeshSilence')
+const silenceType = file<{
+  id: string
+  matchers: MatcherMessage[]
+  startsAt: Timestamp
+  endsAt: Timestamp
+  updatedAt: Timestamp
+  comments: { author: string; comment: string }[]
+  createdBy: string
+  comment: string
+  annotations: { name: string; value: string }[]
+  matcherSets: { matchers: MatcherMessage[] }[]
+  $unknowns?: Uint8Array[]
+}>('Silence')
+
 /** @throws PromhiveError DECODE */
 export function decodeSilence(message: Uint8Array): MeshSilence {
-  const reader = new ProtoReader(message)
-  let expiresAtNs = 0n
-  let rememberNs = 0n
-  let read: Omit<MeshSilence, 'expiresAtNs' | 'rememberNs'> | null = null
-  while (reader.at < reader.end) {
-    const tag = reader.tag()
-    if (tag === 10) read = within(reader, readSilence)
-    else if (tag === 18) expiresAtNs = readTimestamp(reader)
-    else if (tag === 802) rememberNs = readTimestamp(reader)
-    else reader.skip(tag)
-  }
-  if (read === null || read.silence.id === '') throw new PromhiveError('DECODE', 'invalid state')
-  return { ...read, expiresAtNs, rememberNs }
-}
-
-/** Reads a length-delimited field with `read`, which stops at the field's end. */
-function within<T>(reader: ProtoReader, read: (reader: ProtoReader) => T): T {
-  const outer = reader.end
-  reader.end = reader.span()
-  const value = read(reader)
-  reader.end = outer
-  return value
-}
-
-function readSilence(reader: ProtoReader): Omit<MeshSilence, 'expiresAtNs' | 'rememberNs'> {
-  const legacy: Matcher[] = []
-  const sets: Matcher[][] = []
-  const annotations: [string, string][] = []
-  const unknown: Uint8Array[] = []
-  const text = { id: '', createdBy: '', comment: '' }
-  let old: { author: string; comment: string } | null = null
-  let startsAtNs = 0n
-  let endsAtNs = 0n
-  let updatedAtNs = 0n
-  while (reader.at < reader.end) {
-    const start = reader.at
-    const tag = reader.tag()
-    if (tag === 10) text.id = reader.text()
-    else if (tag === 18) legacy.push(within(reader, readMatcher))
-    else if (tag === 26) startsAtNs = readTimestamp(reader)
-    else if (tag === 34) endsAtNs = readTimestamp(reader)
-    else if (tag === 42) updatedAtNs = readTimestamp(reader)
-    else if (tag === 58) {
-      const comment = within(reader, (inner) => readTexts(inner, 2))
-      old ??= { author: comment[0]!, comment: comment[1]! }
-    } else if (tag === 66) text.createdBy = reader.text()
-    else if (tag === 74) text.comment = reader.text()
-    else if (tag === 82) annotations.push(within(reader, (inner) => readTexts(inner, 2)) as [string, string])
-    else if (tag === 90) sets.push(within(reader, readSet))
-    else {
-      reader.skip(tag)
-      unknown.push(reader.bytes.subarray(start, reader.at))
-    }
-  }
-  if (old !== null) Object.assign(text, { createdBy: old.author, comment: old.comment })
+  const mesh = meshType.decode(message)
+  const read = mesh.silence.length === 0 ? null : silenceType.decode(mesh.silence)
+  if (read === null || read.id === '') throw new PromhiveError('DECODE', 'invalid state')
+  const [startsAtNs, endsAtNs, updatedAtNs] = [timestampToNs(read.startsAt), timestampToNs(read.endsAt), timestampToNs(read.updatedAt)]
+  const sets = read.matcherSets.length > 0 ? read.matcherSets : read.matchers.length > 0 ? [read] : []
   const silence: Silence = {
-    ...text,
-    matcherSets: sets.length > 0 ? sets : legacy.length > 0 ? [legacy] : [],
+    id: read.id,
+    createdBy: read.comments[0]?.author ?? read.createdBy,
+    comment: read.comments[0]?.comment ?? read.comment,
+    matcherSets: sets.map(({ matchers }) => matchers.map(matcherOf)),
     startsAtMs: nsToMs(startsAtNs),
     endsAtMs: nsToMs(endsAtNs),
     updatedAtMs: nsToMs(updatedAtNs),
-    annotations: Object.fromEntries(annotations),
+    annotations: Object.fromEntries(read.annotations.map(({ name, value }) => [name, value])),
   }
-  return { silence, startsAtNs, endsAtNs, updatedAtNs, unknown: unknown.length === 0 ? nothing : Uint8Array.from(Buffer.concat(unknown)) }
+  return {
+    silence,
+    startsAtNs,
+    endsAtNs,
+    updatedAtNs,
+    unknown: read.$unknowns === undefined ? nothing : Uint8Array.from(Buffer.concat(read.$unknowns)),
+    expiresAtNs: timestampToNs(mesh.expiresAt),
+    rememberNs: timestampToNs(mesh.remember),
+  }
 }
 
-/** Reads the texts in fields 1 to `count` and skips other fields. */
-function readTexts(reader: ProtoReader, count: number): string[] {
-  const out = Array.from({ length: count }, () => '')
-  while (reader.at < reader.end) {
-    const tag = reader.tag()
-    if ((tag & 7) === 2 && tag >>> 3 <= count) out[(tag >>> 3) - 1] = reader.text()
-    else reader.skip(tag)
-  }
-  return out
-}
-
-function readSet(reader: ProtoReader): Matcher[] {
-  const matchers: Matcher[] = []
-  while (reader.at < reader.end) {
-    const tag = reader.tag()
-    if (tag === 10) matchers.push(within(reader, readMatcher))
-    else reader.skip(tag)
-  }
-  return matchers
-}
-
-function readMatcher(reader: ProtoReader): Matcher {
-  let type = 0
-  let name = ''
-  let value = ''
-  while (reader.at < reader.end) {
-    const tag = reader.tag()
-    if (tag === 8) type = reader.uint32()
-    else if (tag === 18) name = reader.text()
-    else if (tag === 26) value = reader.text()
-    else reader.skip(tag)
-  }
+function matcherOf({ type, name, value }: MatcherMessage): Matcher {
   const kind = kinds[type]
-  if (kind === undefined) throw reader.problem(`unknown matcher type "${type}"`, 0)
+  if (kind === undefined) throw new PromhiveError('DECODE', `proto: unknown matcher type "${type}"`)
   return { name, kind, value }
 }
 
 /** Writes the silence preceded by its length, the format of files and messages. */
-export function encodeSilence(mesh: MeshSilence): Uint8Array {
-  return encodeDelimited((writer) => writeMesh(writer, mesh, true))
-}
+export const encodeSilence = (mesh: MeshSilence): Uint8Array => encodeDelimited(encodeMesh(mesh, true))
 
 /** The size that Alertmanager compares with its limit: without the length, and with the matchers counted once. */
-export function silenceBytes(mesh: MeshSilence): number {
-  let size = 0
-  encodeDelimited((writer) => {
-    writeMesh(writer, mesh, false)
-    size = writer.length
-  })
-  return size
-}
+export const silenceBytes = (mesh: MeshSilence): number => encodeMesh(mesh, false).length
 
-function writeMesh(writer: ProtoWriter, mesh: MeshSilence, whole: boolean): void {
+function encodeMesh(mesh: MeshSilence, whole: boolean): Uint8Array {
   const { silence } = mesh
-  writer.message(1, () => {
-    writer.string(1, silence.id)
-    if (whole) for (const matcher of silence.matcherSets[0] ?? []) writeMatcher(writer, 2, matcher)
-    writeTimestamp(writer, 3, mesh.startsAtNs)
-    writeTimestamp(writer, 4, mesh.endsAtNs)
-    writeTimestamp(writer, 5, mesh.updatedAtNs)
-    writer.string(8, silence.createdBy)
-    writer.string(9, silence.comment)
-    for (const [name, value] of Object.entries(silence.annotations)) {
-      writer.message(10, () => {
-        writer.string(1, name)
-        writer.string(2, value)
-      })
-    }
-    for (const set of silence.matcherSets) writer.message(11, () => set.forEach((matcher) => writeMatcher(writer, 1, matcher)))
-    writer.raw(mesh.unknown)
+  const matcherSets = silence.matcherSets.map((set) => ({
+    matchers: set.map(({ name, kind, value }) => ({ type: kinds.indexOf(kind), name, value })),
+  }))
+  const known = silenceType.encode({
+    ...silence,
+    matchers: whole ? matcherSets[0]?.matchers : [],
+    startsAt: nsToTimestamp(mesh.startsAtNs),
+    endsAt: nsToTimestamp(mesh.endsAtNs),
+    updatedAt: nsToTimestamp(mesh.updatedAtNs),
+    annotations: Object.entries(silence.annotations).map(([name, value]) => ({ name, value })),
+    matcherSets,
   })
-  writeTimestamp(writer, 2, mesh.expiresAtNs)
-  if (whole && mesh.rememberNs > 0n) writeTimestamp(writer, 100, mesh.rememberNs)
-}
-
-function writeMatcher(writer: ProtoWriter, field: number, { name, kind, value }: Matcher): void {
-  writer.message(field, () => {
-    writer.int64(1, kinds.indexOf(kind))
-    writer.string(2, name)
-    writer.string(3, value)
+  return meshType.encode({
+    silence: Buffer.concat([known, mesh.unknown]),
+    expiresAt: nsToTimestamp(mesh.expiresAtNs),
+    remember: whole && mesh.rememberNs > 0n ? nsToTimestamp(mesh.rememberNs) : null,
   })
 }

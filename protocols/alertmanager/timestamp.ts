@@ -1,31 +1,18 @@
 // google.protobuf.Timestamp as nanoseconds since the epoch, because peers compare versions to the nanosecond.
-import type { ProtoReader, ProtoWriter } from '../remote/protobuf.ts'
+import type { Int64 } from '../proto-file.ts'
 
 const second = 1_000_000_000n
 
-/** Reads a length-delimited field. */
-export function readTimestamp(reader: ProtoReader): bigint {
-  const outer = reader.end
-  const end = reader.span()
-  let seconds = 0
-  let nanos = 0
-  reader.end = end
-  while (reader.at < end) {
-    const tag = reader.tag()
-    if (tag === 8) seconds = reader.int64()
-    else if (tag === 16) nanos = reader.int64()
-    else reader.skip(tag)
-  }
-  reader.end = outer
-  return BigInt(seconds) * second + BigInt(nanos)
+export const timestampMessage = 'message Timestamp { int64 seconds = 1; int32 nanos = 2; }'
+export type Timestamp = Readonly<{ seconds: Int64; nanos: number }> | null
+
+export function timestampToNs(timestamp: Timestamp): bigint {
+  return timestamp === null ? 0n : timestamp.seconds.toBigInt() * second + BigInt(timestamp.nanos)
 }
 
-export function writeTimestamp(writer: ProtoWriter, field: number, ns: bigint): void {
+export function nsToTimestamp(ns: bigint): object {
   const nanos = ((ns % second) + second) % second
-  writer.message(field, () => {
-    writer.int64(1, Number((ns - nanos) / second))
-    writer.int64(2, Number(nanos))
-  })
+  return { seconds: (ns - nanos) / second, nanos: Number(nanos) }
 }
 
 /** Rounds down. */

@@ -1,8 +1,8 @@
 // Gossip over TLS (`--cluster.tls-config`): packets are frames on a persistent connection; a stream begins with a frame of kind 0.
 //
-//   length <4b, little-endian> · version 1 "v0.1.0" · kind 2: 0 stream, 1 packet · sender 3 · packet 4        (MemberlistMessage of cluster.proto)
+//   length <4b, little-endian> | MemberlistMessage of cluster.proto
 import { PromhiveError } from '../../src/base/errors.ts'
-import { ProtoReader, ProtoWriter } from '../remote/protobuf.ts'
+import { protoFile } from '../proto-file.ts'
 
 export type TlsFrame = Readonly<{ kind: 'stream' } | { kind: 'packet'; from: string; packet: Uint8Array }>
 
@@ -11,17 +11,17 @@ const headerBytes = 4
 /** Enough for packets, which are small. A full state is sent as a stream instead. */
 const frameBytesMax = 1 << 20
 
+const messageType = protoFile(`
+  // kind: 0 stream, 1 packet
+  message MemberlistMessage { string version = 1; uint32 kind = 2; string from = 3; bytes packet = 4 [features.field_presence = EXPLICIT]; }
+`)<{ version: string; kind: number; from: string; packet: Uint8Array }>('MemberlistMessage')
+
 export function encodeTlsFrame(frame: TlsFrame): Uint8Array {
-  const writer = new ProtoWriter(frame.kind === 'packet' ? frame.packet.length + 64 : 32)
-  writer.u32(0)
-  writer.string(1, version)
-  if (frame.kind === 'packet') {
-    writer.int64(2, 1)
-    writer.string(3, frame.from)
-    writer.data(4, frame.packet)
-  }
-  writer.view.setUint32(0, writer.length - headerBytes, true)
-  return writer.written()
+  const message = messageType.encode({ ...frame, version, kind: frame.kind === 'packet' ? 1 : 0 })
+  const bytes = new Uint8Array(headerBytes + message.length)
+  new DataView(bytes.buffer).setUint32(0, message.length, true)
+  bytes.set(message, headerBytes)
+  return bytes
 }
 
 /** @returns the first frame and its end, or null if the frame is incomplete. @throws PromhiveError DECODE, TOO_LARGE */
@@ -31,24 +31,11 @@ export function decodeTlsFrame(bytes: Uint8Array): { frame: TlsFrame; end: numbe
   if (length > frameBytesMax) throw new PromhiveError('TOO_LARGE', `frame of ${length} bytes exceeds limit`)
   const end = headerBytes + length
   if (bytes.length < end) return null
-  const reader = new ProtoReader(bytes, end)
-  reader.at = headerBytes
-  let spoken = ''
-  let kind = 0
-  let from = ''
-  let packet = bytes.subarray(0, 0)
-  while (reader.at < end) {
-    const tag = reader.tag()
-    if (tag === 10) spoken = reader.text()
-    else if (tag === 16) kind = reader.uint32()
-    else if (tag === 26) from = reader.text()
-    else if (tag === 34) {
-      const stop = reader.span()
-      packet = bytes.subarray(reader.at, stop)
-      reader.at = stop
-    } else reader.skip(tag)
-  }
+  const { version: spoken, kind, from, packet } = messageType.decode(bytes.subarray(headerBytes, end))
   if (spoken !== version) throw new PromhiveError('DECODE', `tls memberlist message version ${JSON.stringify(spoken)} is not ${version}`)
   if (kind > 1) throw new PromhiveError('DECODE', `tls memberlist message of kind ${kind}`)
-  return { frame: kind === 0 ? { kind: 'stream' } : { kind: 'packet', from, packet }, end }
+  return {
+    frame: kind === 0 ? { kind: 'stream' } : { kind: 'packet', from, packet: packet.length === 0 ? new Uint8Array(0) : packet },
+    end,
+  }
 }

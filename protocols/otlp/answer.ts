@@ -1,10 +1,6 @@
 // Answers to OTLP senders, in the encoding of the request: an ExportMetricsServiceResponse, or a Status if nothing was accepted.
-//
-//   ExportMetricsServiceResponse  1 partial_success  { 1 rejected_data_points <int64>   2 error_message }
-//   google.rpc.Status             1 code <int32>   2 message
-//
 // Source: the OTLP specification, "OTLP/HTTP Response". Senders retry only after 429, 502, 503 and 504.
-import { ProtoWriter } from '../remote/protobuf.ts'
+import { protoFile } from '../proto-file.ts'
 
 export type OtlpOutcome = Readonly<{
   status: number
@@ -16,6 +12,13 @@ export type OtlpOutcome = Readonly<{
 
 export const otlpTypes = { json: 'application/json', protobuf: 'application/x-protobuf' } as const
 
+const file = protoFile(`
+  message ExportMetricsServiceResponse { PartialSuccess partial_success = 1; }
+  message PartialSuccess { int64 rejected_data_points = 1; string error_message = 2; }
+  message Status { int32 code = 1; string message = 2; }
+`)
+const [successType, statusType] = [file('ExportMetricsServiceResponse'), file('Status')]
+
 /** gRPC codes by HTTP status. */
 const codes: Readonly<Record<number, number>> = { 400: 3, 404: 5, 413: 8, 415: 3, 500: 13, 503: 14 }
 
@@ -26,17 +29,7 @@ export function otlpAnswer(
 ): Readonly<{ contentType: string; body: string | Uint8Array }> {
   if (contentType === otlpTypes.json) return { contentType, body: JSON.stringify(jsonOf(status, message, rejected)) }
   if (contentType !== otlpTypes.protobuf) return { contentType: 'text/plain; charset=utf-8', body: `${message}\n` }
-  const out = new ProtoWriter(64 + message.length * 3)
-  if (status !== 200) {
-    out.int64(1, codes[status] ?? 2)
-    out.string(2, message)
-  } else if (message !== '') {
-    out.message(1, () => {
-      out.int64(1, rejected)
-      out.string(2, message)
-    })
-  }
-  return { contentType, body: out.written() }
+  return { contentType, body: (status === 200 ? successType : statusType).encode(jsonOf(status, message, rejected)) }
 }
 
 function jsonOf(status: number, message: string, rejected: number): object {

@@ -1,9 +1,6 @@
 // Encodes spans for OpenTelemetry's protocol. Source: opentelemetry-proto trace/v1/trace.proto, collector/trace/v1/trace_service.proto.
-//
-//   ExportTraceServiceRequest ─1─▶ ResourceSpans ─1─▶ Resource ─1─▶ attributes
-//                                       └─2─▶ ScopeSpans ─2─▶ Span
 import type { SpanAttributes, SpanKind, SpanValue } from '../../src/base/span.ts'
-import { ProtoWriter } from '../remote/protobuf.ts'
+import { protoFile } from '../proto-file.ts'
 
 /** A finished span. Times are in nanoseconds since the epoch. */
 export type EndedSpan = Readonly<{
@@ -25,63 +22,42 @@ const statusError = 2
 /** Marks spans of sampled traces. */
 const sampledFlag = 1
 
+const requestType = protoFile(`
+  message ExportTraceServiceRequest { ResourceSpans resource_spans = 1; }
+  message ResourceSpans { Resource resource = 1; ScopeSpans scope_spans = 2; }
+  message Resource { repeated KeyValue attributes = 1; }
+  message ScopeSpans { Scope scope = 1; repeated Span spans = 2; }
+  message Scope { string name = 1; }
+  message Span {
+    bytes trace_id = 1; bytes id = 2; bytes parent_id = 4; string name = 5; int32 kind = 6; fixed64 start_ns = 7; fixed64 end_ns = 8;
+    repeated KeyValue attributes = 9; Status status = 15; fixed32 flags = 16;
+  }
+  message Status { string message = 2; int32 code = 3; }
+  message KeyValue { string key = 1; AnyValue value = 2; }
+  message AnyValue { oneof kind { string text = 1; bool flag = 2; int64 integer = 3; double float = 4; } }
+`)('ExportTraceServiceRequest')
+
 export function encodeSpans(resource: SpanAttributes, scope: string, spans: readonly EndedSpan[]): Uint8Array {
-  const out = new ProtoWriter(1024)
-  out.message(1, () => {
-    out.message(1, () => writeAttributes(out, 1, resource))
-    out.message(2, () => {
-      out.message(1, () => out.string(1, scope))
-      for (const span of spans) out.message(2, () => writeSpan(out, span))
-    })
-  })
-  return out.written().slice()
+  const scopeSpans = { scope: { name: scope }, spans: spans.map(spanMessage) }
+  return requestType.encode({ resourceSpans: { resource: { attributes: keyValues(resource) }, scopeSpans } })
 }
 
-function writeSpan(out: ProtoWriter, span: EndedSpan): void {
-  out.data(1, Buffer.from(span.traceId, 'hex'))
-  out.data(2, Buffer.from(span.id, 'hex'))
-  if (span.parentId !== '') out.data(4, Buffer.from(span.parentId, 'hex'))
-  out.string(5, span.name)
-  out.int64(6, kinds[span.kind])
-  writeTime(out, 7, span.startNs)
-  writeTime(out, 8, span.endNs)
-  writeAttributes(out, 9, span.attributes)
-  if (span.error !== null) {
-    const { error } = span
-    out.message(15, () => {
-      out.string(2, error)
-      out.int64(3, statusError)
-    })
-  }
-  out.uvarint(16 * 8 + 5)
-  out.u32(sampledFlag)
-}
+const spanMessage = (span: EndedSpan): object => ({
+  ...span,
+  traceId: Buffer.from(span.traceId, 'hex'),
+  id: Buffer.from(span.id, 'hex'),
+  parentId: Buffer.from(span.parentId, 'hex'),
+  kind: kinds[span.kind],
+  attributes: keyValues(span.attributes),
+  status: span.error === null ? null : { message: span.error, code: statusError },
+  flags: sampledFlag,
+})
 
-/** Writes a fixed64. */
-function writeTime(out: ProtoWriter, field: number, ns: bigint): void {
-  out.uvarint(field * 8 + 1)
-  out.u32(Number(ns & 0xffffffffn))
-  out.u32(Number(ns >> 32n))
-}
+const keyValues = (attributes: SpanAttributes): object[] =>
+  Object.entries(attributes).map(([key, value]) => ({ key, value: anyValue(value) }))
 
-function writeAttributes(out: ProtoWriter, field: number, attributes: SpanAttributes): void {
-  for (const name in attributes) {
-    out.message(field, () => {
-      out.string(1, name)
-      out.message(2, () => writeValue(out, attributes[name]!))
-    })
-  }
-}
-
-function writeValue(out: ProtoWriter, value: SpanValue): void {
-  if (typeof value === 'string') {
-    out.uvarint(1 * 8 + 2)
-    out.text(value)
-  } else if (typeof value === 'boolean') {
-    out.uvarint(2 * 8)
-    out.uvarint(value ? 1 : 0)
-  } else if (Number.isSafeInteger(value)) {
-    out.uvarint(3 * 8)
-    out.varint64(value)
-  } else out.doubleAlways(4, value)
+function anyValue(value: SpanValue): object {
+  if (typeof value === 'string') return { text: value }
+  if (typeof value === 'boolean') return { flag: value }
+  return Number.isSafeInteger(value) ? { integer: value } : { float: value }
 }

@@ -1,12 +1,6 @@
 // Profiles in the format of `go tool pprof`, a gzipped protobuf message (the caller compresses it), and as the text that `?debug=1` gives.
-//
-//   Profile   1 sample_type*  2 sample*  4 location*  5 function*  6 string_table*  9 time_nanos  10 duration_nanos
-//             11 period_type  12 period  13 comment*  14 default_sample_type
-//   Sample    1 location_id* (leaf first)  2 value*  3 label*      Location  1 id  4 line*      Line  1 function_id  2 line
-//   Function  1 id  2 name  3 system_name  4 filename              ValueType 1 type  2 unit     Label 1 key  2 str
-//
 // Source: github.com/google/pprof proto/profile.proto.
-import { ProtoReader, ProtoWriter } from '../remote/protobuf.ts'
+import { protoFile } from '../proto-file.ts'
 
 export type ValueType = Readonly<{ type: string; unit: string }>
 export type Frame = Readonly<{ name: string; file: string; line: number }>
@@ -29,19 +23,32 @@ export type PprofProfile = Readonly<{
   comments: readonly string[]
 }>
 
+const file = protoFile(`
+  // Names and other texts are positions in the string table
+  message Profile {
+    repeated ValueType sample_types = 1; repeated Sample samples = 2; repeated Location locations = 4; repeated Function functions = 5;
+    repeated string strings = 6; int64 time_nanos = 9; int64 duration_nanos = 10; ValueType period_type = 11; int64 period = 12;
+    repeated int64 comments = 13; int64 default_type = 14;
+  }
+  message ValueType { int64 type = 1; int64 unit = 2; }
+  message Sample { repeated uint64 location_ids = 1; repeated int64 values = 2; repeated Label labels = 3; }
+  message Label { int64 key = 1; int64 text = 2; }
+  message Location { uint64 id = 1; Line line = 4; }
+  message Line { uint64 function_id = 1; int64 line = 2; }
+  message Function { uint64 id = 1; int64 name = 2; int64 system_name = 3; int64 file = 4; }
+  message Outline { repeated bytes sample_types = 1; repeated bytes strings = 6; }
+`)
+const profileType = file('Profile')
+const outlineType = file<{ sampleTypes: Uint8Array[]; strings: Uint8Array[] }>('Outline')
+
 export function encodeProfile(profile: PprofProfile): Uint8Array {
-  const out = new ProtoWriter(64 << 10)
   const strings = new Map<string, number>([['', 0]])
   const text = (value: string): number => {
     let at = strings.get(value)
     if (at === undefined) strings.set(value, (at = strings.size))
     return at
   }
-  const valueType = (field: number, { type, unit }: ValueType): void =>
-    out.message(field, () => {
-      out.int64(1, text(type))
-      out.int64(2, text(unit))
-    })
+  const valueType = ({ type, unit }: ValueType): object => ({ type: text(type), unit: text(unit) })
   const functions = new Map<string, Readonly<{ id: number; frame: Frame }>>()
   const locations = new Map<string, Readonly<{ id: number; functionId: number; line: number }>>()
   const locationOf = (frame: Frame): number => {
@@ -54,50 +61,29 @@ export function encodeProfile(profile: PprofProfile): Uint8Array {
     locations.set(key, { id: locations.size + 1, functionId: called.id, line: frame.line })
     return locations.size
   }
-  for (const type of profile.sampleTypes) valueType(1, type)
-  for (const { values, stack, labels } of profile.samples) {
-    out.message(2, () => {
-      out.packedUint32(1, stack.map(locationOf))
-      out.message(2, () => {
-        for (const value of values) out.varint64(Math.round(value))
-      })
-      for (const key in labels) {
-        out.message(3, () => {
-          out.int64(1, text(key))
-          out.int64(2, text(labels[key]!))
-        })
-      }
-    })
-  }
-  for (const { id, functionId, line } of locations.values()) {
-    out.message(4, () => {
-      out.int64(1, id)
-      out.message(4, () => {
-        out.int64(1, functionId)
-        out.int64(2, line)
-      })
-    })
-  }
-  for (const { id, frame } of functions.values()) {
-    out.message(5, () => {
-      out.int64(1, id)
-      out.int64(2, text(frame.name))
-      out.int64(3, text(frame.name))
-      out.int64(4, text(frame.file))
-    })
-  }
-  out.int64(9, profile.timeMs * 1e6)
-  out.int64(10, Math.round(profile.durationMs * 1e6))
-  valueType(11, profile.periodType)
-  out.int64(12, Math.round(profile.period))
-  for (const comment of profile.comments) out.int64(13, text(comment))
-  out.int64(14, text(profile.defaultType))
-  // written last, when all strings are known; the order of fields does not matter
-  for (const value of strings.keys()) {
-    if (value === '') out.data(6, new Uint8Array(0))
-    else out.string(6, value)
-  }
-  return out.written()
+  // Each property adds to the tables that later ones list
+  return profileType.encode({
+    sampleTypes: profile.sampleTypes.map(valueType),
+    samples: profile.samples.map(({ values, stack, labels }) => ({
+      locationIds: stack.map(locationOf),
+      values: values.map(Math.round),
+      labels: Object.entries(labels).map(([key, value]) => ({ key: text(key), text: text(value) })),
+    })),
+    locations: Array.from(locations.values(), ({ id, ...line }) => ({ id, line })),
+    functions: Array.from(functions.values(), ({ id, frame }) => ({
+      id,
+      name: text(frame.name),
+      systemName: text(frame.name),
+      file: text(frame.file),
+    })),
+    timeNanos: profile.timeMs * 1e6,
+    durationNanos: Math.round(profile.durationMs * 1e6),
+    periodType: valueType(profile.periodType),
+    period: Math.round(profile.period),
+    comments: profile.comments.map(text),
+    defaultType: text(profile.defaultType),
+    strings: [...strings.keys()],
+  })
 }
 
 /**
@@ -130,18 +116,11 @@ export function printProfile(kind: string, { samples, sampleTypes }: PprofProfil
 
 /** Checks that the decompressed bytes are a profile with sample types and a string table. Returns null, or a description of the problem. */
 export function checkProfile(bytes: Uint8Array): string | null {
-  const reader = new ProtoReader(bytes)
-  let [types, strings] = [0, 0]
   try {
-    while (reader.at < reader.end) {
-      const tag = reader.tag()
-      if (tag === 0x0a) types++
-      else if (tag === 0x32) strings++
-      reader.skip(tag)
-    }
+    const { sampleTypes, strings } = outlineType.decode(bytes)
+    if (sampleTypes.length === 0) return bytes.length === 0 ? 'empty input file' : 'missing sample type information'
+    return strings.length === 0 ? 'string table[0] must be ""' : null
   } catch {
     return 'unrecognized profile format'
   }
-  if (types === 0) return bytes.length === 0 ? 'empty input file' : 'missing sample type information'
-  return strings === 0 ? 'string table[0] must be ""' : null
 }

@@ -1,8 +1,9 @@
 // The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the formats.
 import type { Histogram } from '../../src/model/histogram.ts'
 import { labelsFrom } from '../../src/model/labels.ts'
-import type { Matcher, MatchKind } from '../../src/model/matcher.ts'
-import { ProtoReader, ProtoWriter } from './protobuf.ts'
+import type { MatchKind } from '../../src/model/matcher.ts'
+import { protoFile } from '../proto-file.ts'
+import { ProtoReader } from './protobuf.ts'
 import { readLabel } from './read-chunks.ts'
 import type { ReadQuery, ReadSeries } from './read.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
@@ -13,30 +14,22 @@ const kinds: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '
 /** `stepMs` is the distance between the samples that are needed: a receiver may omit others. */
 export type AskedQuery = ReadQuery & Readonly<{ stepMs: number }>
 
+const requestType = protoFile(`
+  message ReadRequest { repeated Query queries = 1; repeated ResponseType accepted_response_types = 2; }
+  enum ResponseType { SAMPLES = 0; STREAMED_XOR_CHUNKS = 1; }
+  message Query { int64 start_ms = 1; int64 end_ms = 2; repeated Matcher matchers = 3; Hints hints = 4; }
+  message Matcher { int32 type = 1; string name = 2; string value = 3; }
+  message Hints { int64 step_ms = 1; int64 start_ms = 3; int64 end_ms = 4; }
+`)('ReadRequest')
+
 /** Returns the compressed request, which prefers chunks to samples. */
 export function encodeReadRequest(queries: readonly AskedQuery[]): Uint8Array {
-  const w = new ProtoWriter(256)
-  for (const { startMs, endMs, matchers, stepMs } of queries) {
-    w.message(1, () => {
-      w.int64(1, startMs)
-      w.int64(2, endMs)
-      for (const matcher of matchers) w.message(3, () => putMatcher(w, matcher))
-      w.message(4, () => {
-        w.int64(1, stepMs)
-        w.int64(3, startMs)
-        w.int64(4, endMs)
-      })
-    })
-  }
-  // packed: STREAMED_XOR_CHUNKS, SAMPLES
-  w.data(2, Uint8Array.of(1, 0))
-  return encodeSnappy(w.written())
-}
-
-function putMatcher(w: ProtoWriter, { kind, name, value }: Matcher): void {
-  w.int64(1, kinds[kind])
-  w.string(2, name)
-  w.string(3, value)
+  const messages = queries.map((query) => ({
+    ...query,
+    matchers: query.matchers.map(({ kind, name, value }) => ({ type: kinds[kind], name, value })),
+    hints: query,
+  }))
+  return encodeSnappy(requestType.encode({ queries: messages, acceptedResponseTypes: ['STREAMED_XOR_CHUNKS', 'SAMPLES'] }))
 }
 
 /** Returns the series of each query. Throws PromhiveError DECODE or TOO_LARGE. */

@@ -7,8 +7,8 @@
 //     10 copy      length 1..64 in the upper 6 bits, offset in the next 2 bytes
 //     11 copy      the same with 4 bytes
 //
-// Source: google/snappy format_description.txt. snappyjs allocates memory for every result, so both directions are implemented here;
-// test/unit/remote/snappy.test.ts compares the results with those of snappyjs.
+// Source: google/snappy format_description.txt. This code is for hot paths and for all decoding: snappyjs allocates memory for every
+// result, and does not check that a block holds as many bytes as it claims. test/unit/remote/snappy.test.ts compares the two.
 import { PromhiveError } from '../../src/base/errors.ts'
 
 /** The most output bytes per input byte: a 3-byte copy produces 64. A block that claims a larger output is invalid. */

@@ -1,39 +1,33 @@
 // Encodes remote-write requests without compression: one sample per series, and metadata of families. The counterpart of write-v1.ts and
 // write-v2.ts.
-import { labelValue, type Labels } from '../../src/model/labels.ts'
+import { labelPairs, labelValue, type Labels } from '../../src/model/labels.ts'
 import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
-import { ProtoWriter } from './protobuf.ts'
+import { protoFile } from '../proto-file.ts'
 
 /** `family` is the name of its metadata. */
 export type SentSeries = Readonly<{ labels: Labels; family: string; value: number; timeMs: number }>
 export type SentMetadata = Readonly<{ family: string; type: MetricType; help: string; unit?: string }>
 
+const file = protoFile(`
+  message Sample { double value = 1; int64 time_ms = 2; }
+
+  message RequestV1 { repeated SeriesV1 series = 1; repeated MetadataV1 metadata = 3; }
+  message SeriesV1 { repeated Label labels = 1; Sample sample = 2; }
+  message Label { string name = 1; string value = 2; }
+  message MetadataV1 { int32 type = 1; string family = 2; string help = 4; string unit = 5; }
+
+  message RequestV2 { repeated string symbols = 4; repeated SeriesV2 series = 5; }
+  message SeriesV2 { repeated uint32 label_refs = 1; Sample sample = 2; MetadataV2 metadata = 5; }
+  message MetadataV2 { int32 type = 1; uint32 help_ref = 3; }
+`)
+const [requestV1, requestV2] = [file('RequestV1'), file('RequestV2')]
+
 /** prometheus.WriteRequest. */
 export function encodeWriteV1(series: readonly SentSeries[], metadata: readonly SentMetadata[]): Uint8Array {
-  const out = new ProtoWriter(1 << 14)
-  for (const { labels, value, timeMs } of series) {
-    out.message(1, () => {
-      for (let i = 0; i < labels.length; i += 2) {
-        out.message(1, () => {
-          out.string(1, labels[i]!)
-          out.string(2, labels[i + 1]!)
-        })
-      }
-      out.message(2, () => {
-        out.double(1, value)
-        out.int64(2, timeMs)
-      })
-    })
-  }
-  for (const { family, type, help, unit = '' } of metadata) {
-    out.message(3, () => {
-      out.int64(1, metricTypes.indexOf(type))
-      out.string(2, family)
-      out.string(4, help)
-      out.string(5, unit)
-    })
-  }
-  return out.written()
+  return requestV1.encode({
+    series: series.map((one) => ({ labels: Array.from(labelPairs(one.labels), ([name, value]) => ({ name, value })), sample: one })),
+    metadata: metadata.map((one) => ({ ...one, type: metricTypes.indexOf(one.type) })),
+  })
 }
 
 /** io.prometheus.write.v2.Request. */
@@ -45,27 +39,13 @@ export function encodeWriteV2(series: readonly SentSeries[], metadata: readonly 
     return at
   }
   const known = new Map(metadata.map((each) => [each.family, each]))
-  const body = new ProtoWriter(1 << 14)
-  for (const { labels, family, value, timeMs } of series) {
-    body.message(5, () => {
-      body.packedUint32(1, labels.map(ref))
-      body.message(2, () => {
-        body.double(1, value)
-        body.int64(2, timeMs)
-      })
-      const about = known.get(family) ?? known.get(labelValue(labels, '__name__'))
-      if (about === undefined) return
-      body.message(5, () => {
-        body.int64(1, metricTypes.indexOf(about.type))
-        body.int64(3, ref(about.help))
-      })
-    })
-  }
-  const out = new ProtoWriter(1 << 14)
-  for (const symbol of symbols.keys()) {
-    if (symbol === '') out.data(4, new Uint8Array(0))
-    else out.string(4, symbol)
-  }
-  out.raw(body.written())
-  return out.written()
+  const messages = series.map((one) => {
+    const about = known.get(one.family) ?? known.get(labelValue(one.labels, '__name__'))
+    return {
+      labelRefs: one.labels.map(ref),
+      sample: one,
+      metadata: about && { type: metricTypes.indexOf(about.type), helpRef: ref(about.help) },
+    }
+  })
+  return requestV2.encode({ symbols: [...symbols.keys()], series: messages })
 }

@@ -1,129 +1,71 @@
 // Encodes the JSON events of event-data.ts as protobuf, with the fields of Alertmanager's proto/eventrecorder/events/v2/events.proto.
-import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
+import { protoFile } from '../../../protocols/proto-file.ts'
 
-/** Number and kind of each field, by its name in JSON. A list has the kind of its members. */
-type Message = Readonly<Record<string, readonly [number, Kind]>>
-type Kind = 'text' | 'number' | 'flag' | 'time' | 'duration' | 'pairs' | readonly string[] | Message
-
-const matcher: Message = {
-  type: [1, ['TYPE_UNSPECIFIED', 'TYPE_EQUAL', 'TYPE_REGEXP', 'TYPE_NOT_EQUAL', 'TYPE_NOT_REGEXP']],
-  name: [2, 'text'],
-  pattern: [3, 'text'],
-  rendered: [4, 'text'],
-}
-const matcherSet: Message = { matchers: [1, matcher] }
-const alert: Message = {
-  fingerprint: [1, 'number'],
-  name: [2, 'text'],
-  labels: [3, 'pairs'],
-  annotations: [4, 'pairs'],
-  startsAt: [5, 'time'],
-  endsAt: [6, 'time'],
-  resolved: [7, 'flag'],
-}
-const groupedAlert: Message = { fingerprint: [1, 'number'], details: [2, alert] }
-const groupInfo: Message = {
-  groupKey: [1, 'text'],
-  groupLabels: [2, 'pairs'],
-  groupId: [3, 'text'],
-  receiverName: [4, 'text'],
-  matchers: [5, matcher],
-  groupUuid: [6, 'text'],
-}
-const groupEvent: Message = { alert: [1, groupedAlert], groupInfo: [2, groupInfo] }
-const reasons = ['UNSPECIFIED', 'FIRST_NOTIFICATION', 'NEW_ALERTS_IN_GROUP', 'NEW_RESOLVED_ALERTS', 'ALL_ALERTS_RESOLVED', 'REPEAT_INTERVAL_ELAPSED'] // prettier-ignore
-const notification: Message = {
-  alerts: [1, groupedAlert],
-  firingAlerts: [2, groupedAlert],
-  resolvedAlerts: [3, groupedAlert],
-  mutedAlerts: [4, groupedAlert],
-  groupInfo: [5, groupInfo],
-  repeatInterval: [6, 'duration'],
-  reason: [7, reasons.map((name) => `NOTIFY_REASON_${name}`)],
-  flushId: [8, 'number'],
-  integration: [9, { name: [1, 'text'], index: [2, 'number'] }],
-}
-const silence: Message = {
-  id: [1, 'text'],
-  matchers: [2, matcher],
-  annotations: [3, 'pairs'],
-  startsAt: [4, 'time'],
-  endsAt: [5, 'time'],
-  updatedAt: [6, 'time'],
-  createdBy: [7, 'text'],
-  comment: [8, 'text'],
-  matcherSets: [9, matcherSet],
-  receiverMatcherSets: [10, matcherSet],
-}
-const mutedAlert: Message = { labels: [1, 'pairs'], fingerprint: [2, 'number'] }
-const inhibitRule: Message = { sourceMatchers: [1, matcher], targetMatchers: [2, matcher], equalLabels: [3, 'text'], name: [4, 'text'] }
-
-const event: Message = {
-  '@timestamp': [1, 'time'],
-  instance: [2, 'text'],
-  data: [
-    3,
-    {
-      alertmanagerStartupEvent: [1, { version: [1, 'text'], buildContext: [2, 'text'] }],
-      alertmanagerShutdownEvent: [2, {}],
-      alertCreated: [3, { alert: [1, alert] }],
-      alertResolved: [4, groupEvent],
-      alertGrouped: [5, groupEvent],
-      notification: [6, notification],
-      silenceCreated: [7, { silence: [1, silence] }],
-      silenceUpdated: [8, { silence: [1, silence] }],
-      silenceMutedAlert: [9, { silence: [1, silence], mutedAlert: [2, mutedAlert] }],
-      inhibitionMutedAlert: [10, { inhibitRules: [1, inhibitRule], mutedAlert: [2, mutedAlert], inhibitingFingerprints: [3, 'number'] }],
-    },
-  ],
-  clusterPosition: [4, 'number'],
-}
-
-export function eventProtobuf(json: object): Uint8Array {
-  const to = new ProtoWriter(1 << 10)
-  writeMessage(to, event, json)
-  return to.bytes.slice(0, to.length)
-}
-
-function writeMessage(to: ProtoWriter, message: Message, json: object): void {
-  for (const [name, value] of Object.entries(json)) {
-    const field = message[name]
-    if (field === undefined) continue
-    const [number, kind] = field
-    // lists of numbers are packed
-    if (kind === 'number' && Array.isArray(value)) to.message(number, () => value.forEach((one) => writeWhole(to, one as string)))
-    else for (const one of Array.isArray(value) ? (value as unknown[]) : [value]) writeField(to, number, kind, one)
+const eventType = protoFile(`
+  message Event { Time timestamp = 1; string instance = 2; Data data = 3; uint64 cluster_position = 4; }
+  message Data {
+    Startup alertmanager_startup_event = 1; Shutdown alertmanager_shutdown_event = 2;
+    AlertEvent alert_created = 3; GroupEvent alert_resolved = 4; GroupEvent alert_grouped = 5; Notification notification = 6;
+    SilenceEvent silence_created = 7; SilenceEvent silence_updated = 8; SilenceEvent silence_muted_alert = 9;
+    InhibitionEvent inhibition_muted_alert = 10;
   }
+  message Startup { string version = 1; string build_context = 2; }
+  message Shutdown {}
+  message AlertEvent { Alert alert = 1; }
+  message GroupEvent { GroupedAlert alert = 1; GroupInfo group_info = 2; }
+  message SilenceEvent { Silence silence = 1; MutedAlert muted_alert = 2; }
+  message InhibitionEvent {
+    repeated InhibitRule inhibit_rules = 1; MutedAlert muted_alert = 2; repeated uint64 inhibiting_fingerprints = 3;
+  }
+  message Notification {
+    repeated GroupedAlert alerts = 1; repeated GroupedAlert firing_alerts = 2; repeated GroupedAlert resolved_alerts = 3;
+    repeated GroupedAlert muted_alerts = 4; GroupInfo group_info = 5; Time repeat_interval = 6; Reason reason = 7; uint64 flush_id = 8;
+    Integration integration = 9;
+  }
+  enum Reason {
+    NOTIFY_REASON_UNSPECIFIED = 0; NOTIFY_REASON_FIRST_NOTIFICATION = 1; NOTIFY_REASON_NEW_ALERTS_IN_GROUP = 2;
+    NOTIFY_REASON_NEW_RESOLVED_ALERTS = 3; NOTIFY_REASON_ALL_ALERTS_RESOLVED = 4; NOTIFY_REASON_REPEAT_INTERVAL_ELAPSED = 5;
+  }
+  message Integration { string name = 1; int64 index = 2; }
+  message Alert {
+    uint64 fingerprint = 1; string name = 2; repeated Pair labels = 3; repeated Pair annotations = 4; Time starts_at = 5; Time ends_at = 6;
+    bool resolved = 7;
+  }
+  message GroupedAlert { uint64 fingerprint = 1; Alert details = 2; }
+  message MutedAlert { repeated Pair labels = 1; uint64 fingerprint = 2; }
+  message GroupInfo {
+    string group_key = 1; repeated Pair group_labels = 2; string group_id = 3; string receiver_name = 4; repeated Matcher matchers = 5;
+    string group_uuid = 6;
+  }
+  message Silence {
+    string id = 1; repeated Matcher matchers = 2; repeated Pair annotations = 3; Time starts_at = 4; Time ends_at = 5; Time updated_at = 6;
+    string created_by = 7; string comment = 8; repeated MatcherSet matcher_sets = 9; repeated MatcherSet receiver_matcher_sets = 10;
+  }
+  message InhibitRule {
+    repeated Matcher source_matchers = 1; repeated Matcher target_matchers = 2; repeated string equal_labels = 3; string name = 4;
+  }
+  message MatcherSet { repeated Matcher matchers = 1; }
+  message Matcher { MatcherType type = 1; string name = 2; string pattern = 3; string rendered = 4; }
+  enum MatcherType { TYPE_UNSPECIFIED = 0; TYPE_EQUAL = 1; TYPE_REGEXP = 2; TYPE_NOT_EQUAL = 3; TYPE_NOT_REGEXP = 4; }
+  // An entry of a map
+  message Pair { string name = 1; string value = 2; }
+  // A Timestamp or a Duration
+  message Time { int64 seconds = 1; int32 nanos = 2; }
+`)('Event')
+
+export const eventProtobuf = (json: object): Uint8Array => eventType.encode(messageOf(json) as object)
+
+/** Converts maps and times, whose JSON differs from their messages. */
+function messageOf(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(messageOf)
+  if (typeof json !== 'object' || json === null) return json
+  return Object.fromEntries(Object.entries(json).map(([name, value]) => [name.replace('@', ''), fieldOf(name, value)]))
 }
 
-function writeField(to: ProtoWriter, number: number, kind: Kind, value: unknown): void {
-  if (kind === 'text') to.string(number, value as string)
-  else if (kind === 'flag') to.int64(number, value === true ? 1 : 0)
-  else if (kind === 'number') {
-    to.uvarint(number * 8)
-    writeWhole(to, value as string | number)
-  } else if (kind === 'pairs') {
-    for (const [name, text] of Object.entries(value as Record<string, string>)) {
-      to.message(number, () => {
-        to.string(1, name)
-        to.string(2, text)
-      })
-    }
-  } else if (kind === 'time' || kind === 'duration') to.message(number, () => writeSeconds(to, kind, value as string))
-  else if (Array.isArray(kind)) to.int64(number, kind.indexOf(value as string))
-  else to.message(number, () => writeMessage(to, kind as Message, value as object))
-}
-
-/** Writes an integer of 64 bits, which is a string in JSON. */
-function writeWhole(to: ProtoWriter, value: string | number): void {
-  let rest = BigInt(value)
-  for (; rest >= 0x80n; rest >>= 7n) to.u8(Number(rest & 0x7fn) | 0x80)
-  to.u8(Number(rest))
-}
-
-/** `2026-01-02T03:04:05.123456789Z`, or `14400.5s`: seconds and nanoseconds. */
-function writeSeconds(to: ProtoWriter, kind: 'time' | 'duration', text: string): void {
-  const [whole = '', fraction = ''] = text.slice(0, -1).split('.')
-  to.int64(1, kind === 'time' ? Date.parse(`${whole}Z`) / 1000 : Number(whole))
-  to.int64(2, Number(fraction.padEnd(9, '0')))
+function fieldOf(field: string, json: unknown): unknown {
+  if (/^(labels|groupLabels|annotations)$/.test(field)) return Object.entries(json as object).map(([name, value]) => ({ name, value }))
+  if (!/^(@timestamp|repeatInterval|\w+At)$/.test(field)) return messageOf(json)
+  // `2026-01-02T03:04:05.123456789Z`, or `14400.5s`
+  const [whole = '', fraction = ''] = (json as string).slice(0, -1).split('.')
+  return { seconds: field === 'repeatInterval' ? Number(whole) : Date.parse(`${whole}Z`) / 1000, nanos: Number(fraction.padEnd(9, '0')) }
 }

@@ -24,7 +24,12 @@ export async function buildLibraries(root: string, target: string): Promise<void
     entryFileNames: '[name].cjs',
     chunkFileNames: 'parts/[name].cjs',
     // For `import * as`, Node finds the exported names in the text of a library. A bundled package in the same file would add its own names
-    codeSplitting: { groups: [{ name: 'yaml', test: /node_modules\/yaml\// }] },
+    codeSplitting: {
+      groups: [
+        { name: 'yaml', test: /node_modules\/yaml\// },
+        { name: 'codecs', test: /node_modules\/(protobufjs|long|snappyjs)\// },
+      ],
+    },
     comments: { legal: true, annotation: false, jsdoc: false },
     minify: { compress: false, mangle: false, codegen: { removeWhitespace: true } },
   })

@@ -170,3 +170,8 @@ it('parts and full states are read back', () => {
   expect(decodeFullState(encodeFullState(parts))).toEqual(parts)
   expect(decodePart(encodePart(parts[0]!))).toEqual(parts[0])
 })
+
+it('strings are written as valid UTF-8, and read even if they are not', () => {
+  expect(Buffer.from(encodePart({ key: 'a\ud800', data: new Uint8Array(0) })).toString('hex')).toBe('0a0461efbfbd')
+  expect(decodePart(Buffer.from('0a0261ff', 'hex')).key).toBe('a\ufffd')
+})
