@@ -58,6 +58,7 @@ it('gRPC-Web: a message in its frame, and how it ended', async () => {
   expect(Buffer.from(bytes).toString('latin1')).toBe('\0\0\0\0\x02\b\x01\x80\0\0\0\x10grpc-status: 0\r\n')
   const unknown = await call(health, 'application/grpc-web', Buffer.from('\0\0\0\0\x06\n\x04nöp', 'utf8'))
   const { headers } = unknown.answer
+  expect(headers.get('content-type')).toBe('application/grpc-web')
   expect([headers.get('grpc-status'), headers.get('grpc-message')]).toEqual(['5', 'unknown service n%C3%B6p'])
   expect((await call(health, 'application/grpc-web', new Uint8Array(0))).answer.headers.get('grpc-status')).toBe('12')
   expect((await call(health, 'application/grpc-web', new Uint8Array(7))).answer.headers.get('grpc-status')).toBe('13')
@@ -93,7 +94,7 @@ it('limits on time, bodies and responses apply', async () => {
       if (isComplete) sent.end()
     })
   expect(await post(health, '{', {}, false)).toEqual(said('deadline_exceeded', 'context deadline exceeded'))
-  expect(await post(health, '{', { 'connect-timeout-ms': '1' }, false)).toMatchObject({ code: 'deadline_exceeded' })
+  expect(await post(health, '{', { 'connect-timeout-ms': '1' }, false)).toEqual(said('deadline_exceeded', 'context deadline exceeded'))
   expect(await post(health, `{${' '.repeat(20)}}`)).toEqual(said('resource_exhausted', 'the body has more than 20 bytes'))
   expect(await post(status, '{}')).toEqual(said('resource_exhausted', 'exceeds sendMaxBytes 50'))
   expect(String((await limited.ask('GET', '/metrics')).body)).toMatch(/unary_deadline_exceeded_total\{.*"Check"\} [12]$/m)

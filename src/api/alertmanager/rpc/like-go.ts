@@ -19,6 +19,7 @@ export function checkUnaryRequest({ method, form, header }: ApiRequest): void {
 const rewordings: readonly (readonly [pattern: RegExp, replacement: string, code: Code])[] = [
   [/^(?:parse binary:|(?=cannot decode ))\s*/, 'unmarshal message: ', Code.InvalidArgument],
   [/^protocol error: (?=incomplete envelope|promised )/, '$&', Code.Internal],
+  [/^the operation timed out$/, 'context deadline exceeded', Code.DeadlineExceeded],
   [/configured readMaxBytes/, 'configured max', Code.ResourceExhausted],
   [/is larger than configured writeMaxBytes/, 'exceeds sendMaxBytes', Code.ResourceExhausted],
 ]
@@ -31,11 +32,13 @@ export function rewordError(error: ConnectError): void {
 
 /** @param error of a call that has failed before its first message. */
 export function withGoHeaders(
+  request: ApiRequest,
   response: UniversalServerResponse,
   isUnary: boolean,
   error: ConnectError | null,
 ): UniversalServerResponse & { header: Headers } {
   const header = new Headers(response.header)
+  if (response.status === 200 && request.method === 'POST') header.set('Content-Type', request.header('content-type').toLowerCase())
   if (response.status === 415) {
     const codecs = ['json', 'json; charset=utf-8', 'proto']
     const types = [isUnary ? '' : 'connect+', 'grpc+', 'grpc-web+'].flatMap((protocol) => codecs.map((codec) => protocol + codec))

@@ -74,7 +74,7 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
     signal: ending.signal,
   })
   const error = ending.signal.reason instanceof ConnectError ? ending.signal.reason : null
-  const adjusted = withGoHeaders(result, isUnary, error)
+  const adjusted = withGoHeaders(request, result, isUnary, error)
   // Otherwise the library would wait for the rest of a stalled request before it responds
   const isInterrupted = error?.code === Code.DeadlineExceeded || error?.code === Code.Canceled
   if (isInterrupted && raw.httpVersionMajor < 2 && !raw.complete) adjusted.header.set('Connection', 'close')
