@@ -20,6 +20,8 @@ const worlds: readonly (readonly [name: string, options: WorldOptions, seed: num
   ['with late samples', { ...small, outOfOrderTimeWindowMs: 500_000, samplesPerChunk: 20 }, 2],
   ['with series that end and return', { ...small, staleSeriesCompactionThreshold: 0.2 }, 3],
 ]
+/** Without LONG=1, only every third state of the disk is read. */
+const stride = process.env['LONG'] === '1' ? 1 : 3
 const identity = (bytes: Uint8Array): Uint8Array => bytes
 
 type Read = Readonly<{ samples: Map<string, Map<number, number>>; damages: readonly string[] }>
@@ -75,6 +77,7 @@ it.for(worlds)('a dump has what the storage has acknowledged, %s', { timeout: 30
   let switched = 0
   let refused = 0
   for (const [i, { disk, model, operation }] of found.entries()) {
+    if (i % stride !== 0) continue
     const context = `${name}, operation ${operation}`
     const before = disk.operations
     const counting = new ChangingDisk(disk, disk, 0)
@@ -106,7 +109,7 @@ it.for(worlds)('a dump has what the storage has acknowledged, %s', { timeout: 30
     expect(crashed.damages, `${context}, crashed`).toEqual([])
   }
   expect(refused).toBe(0) // it changes once, and there is a second attempt
-  expect(switched).toBe(found.length)
+  expect(switched).toBe(Math.ceil(found.length / stride))
 })
 
 it('gives up where files come and go all the time', async () => {
@@ -126,7 +129,8 @@ it('gives up where files come and go all the time', async () => {
   await expect(read(restless)).rejects.toThrow(
     /^cannot read \/data: files come and go while it is read, try again: a head snapshot is damaged.*: \/data\/promhive\/shards\/0\/snapshot-\d+: .*no such file/,
   )
-  expect(lists).toBeLessThan(10)
+  // Two attempts, each of which lists the directory five times
+  expect(lists).toBeLessThanOrEqual(10)
 })
 
 it.for(worlds)('damage is named and passed over, %s', { timeout: 300_000 }, async ([name, options, seed]) => {
