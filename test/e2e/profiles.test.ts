@@ -9,11 +9,13 @@ import { ServerHome, type Server } from '../support/server.ts'
 
 let home: ServerHome
 let server: Server
+/** The path of the program. `go tool pprof` would check its sources at each call. */
+let pprof = ''
 beforeAll(async () => {
   home = new ServerHome({ config: 'global: {scrape_interval: 1s}\n', flags: ['--storage.workers=1'] })
   server = await home.start()
   // Go builds this tool when it is first used, which takes minutes on a busy machine
-  if (hasGo) await promisify(execFile)('go', ['tool', '-n', 'pprof'])
+  if (hasGo) pprof = (await promisify(execFile)('go', ['tool', '-n', 'pprof'])).stdout.trim()
 }, 400_000)
 afterAll(async () => {
   await server.stop()
@@ -28,7 +30,7 @@ async function stringsOf(answer: Response): Promise<string> {
   if (hasGo) {
     const path = join(home.path, 'profile.pb.gz')
     writeFileSync(path, bytes)
-    const text = execFileSync('go', ['tool', 'pprof', '-raw', path], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
+    const text = execFileSync(pprof, ['-raw', path], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
     expect(text).toMatch(/^PeriodType: /m)
   }
   return gunzipSync(bytes).toString('latin1')
