@@ -246,7 +246,7 @@ describe('bad queries', () => {
     ['a chain of 100,000', 'query', { query: Array.from({ length: 100_000 }, () => 'up').join('+') }, 400, /nest|deep|level|long/i],
     ['2 MiB', 'query', { query: `up{job="${'x'.repeat(2 << 20)}"}` }, 400, /bytes|large|long|limit/i],
     ['too many samples', 'query', { query: 'count_over_time(up[1h:1ms])' }, 422, /too many samples/],
-    ['too many pairs', 'query', { query: 'g * on () group_left () g' }, 422, /many-to-many|found duplicate series/],
+    ['too many pairs', 'query', { query: 'last_over_time(g[1h]) * on () group_left () last_over_time(g[1h])' }, 422, /many-to-many|found duplicate series/],
     ['too many steps', 'query_range', { query: 'up', start: '0', end: '1e9', step: '1' }, 400, /exceeded maximum resolution of 11,000 points/],
     ['an end before the start', 'query_range', { query: 'up', start: '10', end: '5', step: '1' }, 400, /end timestamp must not be before start time/],
     ['no step', 'query_range', { query: 'up', start: '1', end: '2', step: '0' }, 400, /zero or negative query resolution step/],

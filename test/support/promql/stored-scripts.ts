@@ -8,7 +8,6 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { compareText } from '../../../src/model/labels.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { Budget, plan, runQuery } from '../../../src/promql/engine.ts'
@@ -34,26 +33,27 @@ class RecordingStorage extends MemoryStorage {
     this.series.get(key).samples.set(timeMs, { timeMs, value, histogram, startTimeMs })
   }
 
+  /** In the order of time, half an hour in each append, so that no sample is too old. */
   readonly write: Write = async ({ appender }) => {
-    const floats = new SampleColumns()
-    const handles = []
-    const startTimes = []
-    const histograms = []
-    for (const { labels, samples } of this.series.values()) {
+    const all = [...this.series.values()].flatMap(({ labels, samples }) => {
       const handle = appender.open(labels)
-      for (const { timeMs, value, histogram, startTimeMs } of [...samples.values()].sort((a, b) => a.timeMs - b.timeMs)) {
-        if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
-        else {
-          floats.push(timeMs, value, null, 0)
-          handles.push(handle)
-          startTimes.push(startTimeMs)
-        }
-      }
+      return Array.from(samples.values(), (sample) => ({ ...sample, handle }))
+    })
+    all.sort((a, b) => a.timeMs - b.timeMs)
+    for (const part of Map.groupBy(all, ({ timeMs }) => Math.floor(timeMs / 1_800_000)).values()) {
+      const floats = part.filter(({ histogram }) => histogram === null)
+      const column = (name: string) => Float64Array.from(floats, (sample) => sample[name])
+      const { appended, firstError } = await appender.append({
+        length: floats.length,
+        handles: Uint32Array.from(floats, ({ handle }) => handle),
+        times: column('timeMs'),
+        values: column('value'),
+        startTimes: column('startTimeMs'),
+        timeMs: 0,
+        histograms: part.filter(({ histogram }) => histogram !== null),
+      })
+      if (appended !== part.length) throw new Error(`samples were refused: ${firstError}`)
     }
-    const { length, times, values } = floats
-    const columns = { handles: Uint32Array.from(handles), startTimes: Float64Array.from(startTimes) }
-    const { appended, firstError } = await appender.append({ length, times, values, timeMs: 0, histograms, ...columns })
-    if (appended !== length + histograms.length) throw new Error(`samples were refused: ${firstError}`)
   }
 }
 
