@@ -71,12 +71,11 @@ export function exporterSurface({ name, version, about, telemetryPath, registry,
     externalUrl: '',
     corsOrigin: '',
     apiPrefix: '/api/',
-    refusal: () => null,
-    failed(thrown) {
+    errorResponse(thrown) {
       logger.error({ err: messageOf(thrown) }, 'Cannot answer a request')
       return plainError(thrown instanceof PromhiveError && thrown.code === 'BAD_REQUEST' ? 400 : 500, messageOf(thrown))
     },
-    missing: (_path, _method, allowed) =>
+    notFound: (_path, _method, allowed) =>
       allowed.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
     observer: () => () => {},
   }

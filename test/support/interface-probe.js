@@ -20,7 +20,12 @@ globalThis.interfaceProbe = {
 
 const insertions = [
   ['/flag-parser.ts', /export function parseFlags.*\{$/m, '$& interfaceProbe.flags(table);'],
-  ['/app.ts', /const allowed = allowedMethods\(routes\)/, 'interfaceProbe.routes([...routes, ...(arguments[0].grpc ?? [])]); $&'],
+  // The first alternative is for releases up to 0.2.0
+  [
+    '/app.ts',
+    /const allowed = allowedMethods\(routes\)|const app = fastify\(/,
+    'interfaceProbe.routes([...arguments[0].routes, ...(arguments[0].grpc ?? [])]); $&',
+  ],
   // The sources must run, not dist/
   ['/build/inputs.js', /export function isBuilt.*\{$/m, '$& return false;'],
 ]

@@ -70,7 +70,7 @@ export function alertmanagerSurface(
     labels,
   )
   const bounded = boundedHandlers(options, tools)
-  const failed = (thrown: unknown): ApiResponse => {
+  const errorResponse = (thrown: unknown): ApiResponse => {
     const known = problemResponse(thrown)
     if (known !== null) return known
     const stack = thrown instanceof Error ? thrown.stack : undefined
@@ -106,9 +106,8 @@ export function alertmanagerSurface(
     corsOrigin: options.corsOrigin,
     corsWrites: true,
     apiPrefix,
-    refusal: () => null,
-    failed,
-    missing: (path, method, allowed) =>
+    errorResponse,
+    notFound: (path, method, allowed) =>
       allowed.length > 0
         ? json({ code: 405, message: `method ${method} is not allowed, but [${allowed.join(',')}] are` }, 405)
         : json({ code: 404, message: `path ${path} was not found` }, 404),

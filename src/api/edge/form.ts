@@ -1,12 +1,14 @@
 // Parses parameters of URLs and form bodies like Go's net/url.
+import type { IncomingMessage } from 'node:http'
 import { appendAll } from '../../base/append-all.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { pushTo } from '../../base/multi-map.ts'
 import { quote } from '../../model/labels.ts'
+import { readBody } from './read-body.ts'
 
 /** The maximum number of parameters, and size of a form body (Go's limit). */
 const pairsMax = 10_000
-export const formBytesMax = 10 << 20
+const formBytesMax = 10 << 20
 
 /** Values by name: those of the body precede those of the URL. */
 export class Form {
@@ -75,6 +77,33 @@ function unescape(text: string): { text: string; problem: string | null } {
       } else appendAll(bytes, new TextEncoder().encode(spaced[i]))
     }
     return { text: new TextDecoder().decode(Uint8Array.from(bytes)), problem: null }
+  }
+}
+
+/** Reads the parameters of the URL and of a form body. Other bodies are left to the handlers. */
+export async function readForm(raw: IncomingMessage, form: Form, query: string): Promise<void> {
+  const type = raw.headers['content-type'] ?? ''
+  const kind = type.split(';')[0]!.trim().toLowerCase()
+  if (kind !== 'application/x-www-form-urlencoded' && kind !== 'multipart/form-data') return form.add(query)
+  const body = await readBody(raw, formBytesMax)
+  if (body === null) throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
+  try {
+    if (kind === 'application/x-www-form-urlencoded') form.add(new TextDecoder().decode(body.bytes))
+    // as in Go: parameters of the URL precede those of multipart bodies, but follow those of URL-encoded ones
+    form.add(query)
+    if (kind === 'multipart/form-data') await addParts(form, type, body.bytes)
+  } finally {
+    body.release()
+  }
+}
+
+/** Adds the fields of a multipart form, which `curl -F` sends. Files are ignored. */
+async function addParts(form: Form, type: string, bytes: Uint8Array): Promise<void> {
+  try {
+    const parts = await new Response(Buffer.from(bytes), { headers: { 'content-type': type } }).formData()
+    for (const [name, value] of parts) if (typeof value === 'string') form.append(name, value)
+  } catch (thrown) {
+    throw badRequest(`error parsing form values: multipart: ${messageOf(thrown)}`)
   }
 }
 

@@ -27,15 +27,30 @@ export type Surface = Readonly<{
   corsWrites?: boolean
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
-  /** Returns a response that replaces the route's own while it must not be served, else null. */
-  refusal: (route: Route) => ApiResponse | null
+  /** Returns the response that replaces the handler's while a route must not be served, else null. */
+  unavailable?: (route: Partial<Route>) => ApiResponse | null
   /** Returns the response for an error of a handler. */
-  failed: (thrown: unknown, isApi: boolean) => ApiResponse
+  errorResponse: (thrown: unknown, isApi: boolean) => ApiResponse
   /** Returns the response for an unknown path below `apiPrefix`, or for a method that the path doesn't support. */
-  missing: (path: string, method: string, allowed: readonly string[]) => ApiResponse
-  /** Called once for each route and method. The returned function is called after every request. */
-  observer: (label: string, method: string) => (status: number, seconds: number, bytes: number) => void
+  notFound: (path: string, method: string, allowed: readonly string[]) => ApiResponse
+  /** Called once for each route and method. */
+  observer: (label: string, method: string) => Observer
 }>
+
+/** Records the metrics of a finished request. */
+export type Observer = (status: number, seconds: number, bytes: number) => void
+
+/** Serves other nodes of a hive on a separate path, which does not require users of the web configuration. */
+export type PeerEndpoint = Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }>
+
+/** The text before the paths of routes: '' or `/prometheus`. */
+export const prefixOf = ({ routePrefix }: Surface): string => (routePrefix === '/' ? '' : routePrefix)
+
+/** Decodes nothing. The query is the text after `?`. */
+export function splitUrl(url: string): { path: string; query: string } {
+  const at = url.indexOf('?')
+  return at < 0 ? { path: url, query: '' } : { path: url.slice(0, at), query: url.slice(at + 1) }
+}
 
 /** A request, for handlers. */
 export type ApiRequest = Readonly<{
@@ -59,11 +74,12 @@ export type ApiRequest = Readonly<{
   raw: IncomingMessage
 }>
 
-/** A response that is written over time. The handler is then responsible for the response. */
+/** Writes the raw response itself. All hooks before the handler have run, and the headers that they set are kept. */
 export type Streaming = (response: ServerResponse) => Promise<void>
 
 export type Handler = (request: ApiRequest) => ApiResponse | Streaming | Promise<ApiResponse | Streaming>
 
+/** Fastify's hooks read these properties as `request.routeOptions.config`. */
 export type Route = Readonly<{
   methods: readonly string[]
   /** The path below the route prefix, with `:name` for parameters and an optional `*` at the end. */

@@ -1,9 +1,9 @@
 // The HTTP edge: listeners, TLS, limits for connections, and the routes.
 //
-//   socket ─▶ listener (http | https | http2) ─▶ WebGuard (headers, rate limit, users) ─▶ Fastify's router ─▶ handler ─▶ ApiBackend
+//   socket ─▶ listener (http | https | http2) ─▶ Fastify (app.ts) ─▶ handler ─▶ backend
 //
-// All listeners share the routes, the guard and the connection limit.
-import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http'
+// All listeners share the Fastify application and the connection limit.
+import type { IncomingMessage, Server as HttpServer } from 'node:http'
 import type { Http2SecureServer } from 'node:http2'
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -15,11 +15,10 @@ import { noteWork } from '../../base/work.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
 import { ResponseMemory } from './response-memory.ts'
 import { takeBareLines } from './bare-lines.ts'
-import { buildApp } from './app.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
 import { hostPort } from './global-url.ts'
 import { http2Limits, Http2Sessions, http2WithoutTls, type OnRequest } from './http-two.ts'
-import type { EdgeClock, Surface } from './routes.ts'
+import type { EdgeClock, PeerEndpoint, Surface } from './routes.ts'
 import type { WebFiles } from './web-options.ts'
 import { clientAuthOf, clientProblem, secureContext, WebConfigFile, WebGuard } from './web-security.ts'
 
@@ -46,8 +45,7 @@ export type EdgeTools = Readonly<{
   logger: Logger
   tracer?: Tracer
   connections?: ListenerCounts
-  /** Serves other nodes of a hive on a separate path. This path does not require users of the web configuration. */
-  peers?: Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }>
+  peers?: PeerEndpoint
 }>
 
 export interface Api {
@@ -70,19 +68,21 @@ const headerBytesMax = 1 << 20
  * @param surfaceOf returns the routes. Its signal aborts when the server begins to close, which must end all open streams.
  */
 export async function startEdge(options: EdgeOptions, surfaceOf: (closing: AbortSignal) => Surface, tools: EdgeTools): Promise<Api> {
-  const { clock, logger, peers } = tools
+  const { clock, logger } = tools
   const file = options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
   const closing = new AbortController()
-  const app = buildApp(surfaceOf(closing.signal), tools, new ResponseMemory(options.responseBytesMax, clock, logger))
   const guard = new WebGuard(file, clock, logger, new Set(options.openPaths))
+  const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
+  // Imported here, so that programs that use `promhive/exporter` with their own server do not load Fastify.
+  const { buildApp } = await import('./app.ts')
+  const app = await buildApp(surfaceOf(closing.signal), { ...tools, guard, memory })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {
     dropOrigin(request)
     noteWork('request', request.url)
     connections.track(request, response)
-    if (request.url === peers?.path) return peers!.serve(request, response)
-    guard.check(request, response, () => app.handle(request, response))
+    app.routing(request, response)
   }
   const takeHttp2 = options.http2WithoutTls === true ? http2WithoutTls(headerBytesMax, onRequest, sessions) : undefined
   const servers: Server[] = []

@@ -8,6 +8,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Serial } from '../../base/serial.ts'
 import { ciphersAsInGo } from '../../model/tls-as-in-go.ts'
+import { plainError, type ApiResponse } from './envelope.ts'
 import type { EdgeClock } from './routes.ts'
 import type { WebFiles, WebOptions, WebTlsOptions, WebTlsVersion } from './web-options.ts'
 
@@ -170,39 +171,21 @@ export class WebGuard {
     this.#logger = logger
   }
 
-  /** Calls `pass` if the request is allowed, else sends the error response. Adds the configured headers in both cases. */
-  check(request: IncomingMessage, response: ServerResponse, pass: () => void): void {
-    if (this.#file === null) {
-      pass()
-      return
-    }
+  /** Returns the error response for a request that is not allowed, else null. Adds the configured headers to `response`. */
+  check(request: IncomingMessage, response: ServerResponse): ApiResponse | null | Promise<ApiResponse | null> {
+    if (this.#file === null) return null
     let options: WebOptions
     try {
       options = this.#file.current()
     } catch (thrown) {
       this.#logger.error({ err: messageOf(thrown) }, 'Unable to parse configuration')
-      refuse(response, 500, 'Internal Server Error')
-      return
+      return plainError(500, 'Internal Server Error')
     }
-    if (!this.#admit(options)) {
-      refuse(response, 429, 'Too Many Requests')
-      return
-    }
+    if (!this.#admit(options)) return plainError(429, 'Too Many Requests')
     for (const [name, value] of Object.entries(options.headers)) response.setHeader(name, value)
-    if (Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? '')) {
-      pass()
-      return
-    }
+    if (Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? '')) return null
     const verdict = this.#verdict(options, request.headers.authorization ?? '')
-    if (verdict === true) pass()
-    else if (verdict === false) unauthorized(response)
-    else {
-      void verdict.then((good) => {
-        if (good === null) refuse(response, 503, 'Service Unavailable')
-        else if (good) pass()
-        else unauthorized(response)
-      })
-    }
+    return typeof verdict === 'boolean' ? rejectionOf(verdict) : verdict.then(rejectionOf)
   }
 
   /** Whether a password is correct; returned synchronously if it is cached. Null if too many checks are waiting. */
@@ -258,12 +241,7 @@ async function comparePassword(password: string, hash: string): Promise<boolean>
   return compare(password, hash)
 }
 
-function unauthorized(response: ServerResponse): void {
-  response.setHeader('WWW-Authenticate', 'Basic')
-  refuse(response, 401, 'Unauthorized')
-}
-
-function refuse(response: ServerResponse, status: number, text: string): void {
-  response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8', 'X-Content-Type-Options': 'nosniff' })
-  response.end(text + '\n')
+function rejectionOf(isAuthenticated: boolean | null): ApiResponse | null {
+  if (isAuthenticated === null) return plainError(503, 'Service Unavailable')
+  return isAuthenticated ? null : plainError(401, 'Unauthorized', { 'WWW-Authenticate': 'Basic' })
 }

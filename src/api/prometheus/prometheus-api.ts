@@ -89,7 +89,7 @@ function prometheusSurface(edge: Edge): Surface {
   ])
   const routes = prometheusRoutes(edge)
   routes.push(openApiRoute(edge, routes))
-  const failed = (thrown: unknown, isApi: boolean): ApiResponse => {
+  const errorResponse = (thrown: unknown, isApi: boolean): ApiResponse => {
     if (isApi) return failureOf(thrown, logger)
     if (!(thrown instanceof PromhiveError)) logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
     return plainError(500, messageOf(thrown))
@@ -100,19 +100,16 @@ function prometheusSurface(edge: Edge): Surface {
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
     apiPrefix,
-    failed,
-    refusal(route) {
+    errorResponse,
+    unavailable(route) {
       const state = backend.life.state()
       if (route.needsReady !== false && state !== 'ready') {
         return plain(503, 'Service Unavailable', { 'X-Prometheus-Stopping': String(state === 'stopping') })
       }
       if (route.serverOnly !== true || !options.agent) return null
-      return failed(
-        new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'),
-        route.api ?? route.path.startsWith(apiPrefix),
-      )
+      return errorResponse(new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'), route.api === true)
     },
-    missing: (path, _method, allowed) =>
+    notFound: (path, _method, allowed) =>
       allowed.length > 0
         ? plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
         : failure(404, 'not_found', `path ${JSON.stringify(path)} not found`),

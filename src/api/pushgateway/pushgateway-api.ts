@@ -111,13 +111,12 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     corsOrigin: corsWrites ? options.corsOrigin : '.*',
     corsWrites,
     apiPrefix: '/api/v1/',
-    refusal: () => null,
-    failed(thrown) {
+    errorResponse(thrown) {
       if (thrown instanceof PromhiveError) return plainError(thrown.code === 'SCRAPE' ? 400 : statusOf(thrown), thrown.message)
       logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
       return plainError(500, messageOf(thrown))
     },
-    missing: (_path, _method, allowed) =>
+    notFound: (_path, _method, allowed) =>
       allowed.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
     observer: (label, method) => {
       if (label === '') return () => {}

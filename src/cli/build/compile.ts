@@ -37,8 +37,7 @@ export async function compile(target: string): Promise<void> {
       const ended = exitOf(server)
       const scrapes = `http://${address}/api/v1/query?query=${encodeURIComponent('count_over_time(up[1m]) > 2')}`
       await until(server, async () => (await (await fetch(scrapes)).text()).includes('"value"'))
-      // A parameter with a dot loads the router
-      await fetch(`http://${address}/api/v1/label/a.b/values`).catch(() => null)
+      await fetch(`http://${address}/api/v1/label/job/values`).catch(() => null)
       if (keeps) await keepWorker(server)
       server.kill(end)
       await ended

@@ -93,7 +93,7 @@ const requireFrom = (url) => (/** @type {string} */ name) => {
 }
 
 /** Modules of Node that take many milliseconds to load, and that a start does not need. */
-const lateModules = new Set(['node:crypto', 'node:tls'])
+const lateModules = new Set(['node:crypto', 'node:tls', 'node:https', 'node:http2'])
 
 /**
  * Stands for a module of Node, which is loaded when something of it is first used.

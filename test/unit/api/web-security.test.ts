@@ -138,6 +138,16 @@ describe('users', () => {
     })
   })
 
+  it('are required before a path is redirected, rejected or not found', () =>
+    withWeb({ ...plainOptions, users: { alice: secretHash } }, async ({ url }) => {
+      const statuses = (init: RequestInit): Promise<number[]> =>
+        Promise.all(
+          ['//metrics', '/%zz', '/nothing'].map(async (path) => (await fetch(url + path, { ...init, redirect: 'manual' })).status),
+        )
+      expect(await statuses({})).toEqual([401, 401, 401])
+      expect(await statuses(basic('alice', 'secret'))).toEqual([307, 400, 404])
+    }))
+
   it('are not asked of probes, where that is wanted', async () => {
     const statuses = async ({ url }: Rig): Promise<number[]> =>
       Promise.all(['/-/healthy', '/-/ready', '/api/v1/labels'].map(async (path) => (await fetch(url + path)).status))

@@ -1,0 +1,53 @@
+// Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else 404 or 405.
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { plainError, type ApiResponse } from './envelope.ts'
+import { prefixOf, splitUrl, type Surface } from './routes.ts'
+
+/** Double slashes, and the segments `.` and `..`, which result from joining a prefix and a path carelessly. */
+const unclean = /\/(?:\/|\.\.?(?:\/|$))/
+
+/** Redirects to the clean form of a path, like Go's ServeMux. Null if the path is clean. */
+export function uncleanPathResponse(url: string): ApiResponse | null {
+  const { path } = splitUrl(url)
+  // Fastify's router skips the first character, and would take `*` for `/`.
+  if (!path.startsWith('/')) return plainError(404, '404 page not found')
+  if (!unclean.test(path)) return null
+  const segments: string[] = []
+  for (const segment of path.split('/')) {
+    if (segment === '..') segments.pop()
+    else if (segment !== '' && segment !== '.') segments.push(segment)
+  }
+  const end = path.endsWith('/') && segments.length > 0 ? '/' : ''
+  const location = `/${segments.join('/')}${end}${url.slice(path.length)}`.replace(/[^!#-[\]-~]/g, encodeURIComponent)
+  return redirect(307, location, `<a href="${location.replaceAll('&', '&amp;')}">Temporary Redirect</a>.\n\n`)
+}
+
+/** Distinguishes a wrong method, an additional or missing slash, a missing prefix, and an unknown path. */
+export function notFoundResponse({ server, method, url }: FastifyRequest, surface: Surface): ApiResponse {
+  const prefix = prefixOf(surface)
+  const { path } = splitUrl(url)
+  const moved = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 308, to + url.slice(path.length))
+  if (prefix !== '' && path === '/' && method === 'GET') return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
+  if (prefix !== '' && path === prefix) return moved(`${externalPrefix(surface.externalUrl) || prefix}/`)
+  const isApi = path.startsWith(prefix + surface.apiPrefix)
+  const allowed = server.supportedMethods.filter((other) => hasRoute(server, other, path)).sort()
+  if (allowed.length > 0)
+    return isApi ? surface.notFound(path, method, allowed) : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
+  const other = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
+  if (other !== '' && hasRoute(server, method, other)) return moved(other)
+  return isApi ? surface.notFound(path, method, []) : plainError(404, '404 page not found')
+}
+
+/** Ignores wildcards and empty parameters, which also match paths that do not exist. */
+function hasRoute(app: FastifyInstance, method: string, url: string): boolean {
+  const found = app.findRoute({ method, url, constraints: {} })
+  return found !== null && Object.entries(found.params).every(([name, value]) => name !== '*' && value !== '')
+}
+
+function redirect(status: number, location: string, body = ''): ApiResponse {
+  return { status, contentType: body === '' ? '' : 'text/html; charset=utf-8', body, headers: { Location: location } }
+}
+
+function externalPrefix(externalUrl: string): string {
+  return (/^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)/i.exec(externalUrl)?.[1] ?? '').replace(/\/+$/, '')
+}

@@ -1,0 +1,175 @@
+// The Fastify plugin that registers a program's routes, with the hooks that apply to all of them.
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { Readable } from 'node:stream'
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
+import { Cancel } from '../../base/cancel.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { releasePages } from '../../base/shared-pages.ts'
+import type { Span, Tracer } from '../../base/span.ts'
+import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
+import { failure, type ApiResponse } from './envelope.ts'
+import { Form, readForm } from './form.ts'
+import { byteLength, compress, send } from './responder.ts'
+import type { ResponseMemory } from './response-memory.ts'
+import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Observer, type Route, type Surface } from './routes.ts'
+
+declare module 'fastify' {
+  /** All properties of the route, with the defaults of `label`, `api` and `compress` filled in. Empty if no route matches. */
+  interface FastifyContextConfig extends Partial<Route> {
+    observe?: Observer
+    /** The route authenticates other nodes of a hive by their secret, so the web configuration does not apply. */
+    peersOnly?: boolean
+  }
+  interface FastifyRequest {
+    cancellation: Cancel
+    span: Span | null
+  }
+  interface FastifyReply {
+    /** The size of the body after compression. */
+    bodyBytes: number
+  }
+}
+
+export type RouteDependencies = Readonly<{ clock: EdgeClock; logger: Logger; tracer?: Tracer; memory: ResponseMemory }>
+type Options = Readonly<{ surface: Surface; dependencies: RouteDependencies }>
+
+export async function routesPlugin(app: FastifyInstance, { surface, dependencies }: Options): Promise<void> {
+  const prefix = prefixOf(surface)
+  observeRequests(app, dependencies)
+  checkOrigins(app, new CrossOriginPolicy(surface))
+  app.addHook('onRequest', (request, reply, next) => {
+    const response = surface.unavailable?.(request.routeOptions.config) ?? null
+    if (response === null) next()
+    else send(reply, response)
+  })
+
+  // A flag may give a route the path of another one. Fastify rejects duplicates, so only the last one is registered.
+  const unique = new Map<string, RouteOptions>()
+  const add = (route: Route, url: string, constraints = {}): void => {
+    const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
+    for (const method of route.methods) {
+      const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }
+      const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, prefix, dependencies, request, reply)
+      unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
+    }
+  }
+  for (const route of surface.routes) add(route, prefix.replaceAll(':', '::') + route.path)
+  for (const route of surface.grpc ?? []) add(route, route.path, { protocol: 'grpc' })
+  for (const options of unique.values()) app.route(options)
+}
+
+/** Adds cancellation, tracing and request metrics, and the compression whose result they measure. */
+function observeRequests(app: FastifyInstance, { clock, logger, tracer }: RouteDependencies): void {
+  app.decorateRequest('cancellation').decorateRequest('span', null).decorateReply('bodyBytes', 0)
+  app.addHook('onRequest', (request, reply, next) => {
+    const startMs = clock.monotonicMs()
+    const { raw } = reply
+    request.cancellation = new Cancel()
+    if (tracer?.isOn === true) request.span = beginSpan(tracer, request.raw)
+    // Fastify's onResponse hook would miss the requests whose client disconnects.
+    raw.on('close', () => {
+      const { statusCode } = raw
+      if (!isComplete(raw)) request.cancellation.cancel()
+      request.span?.set({ 'http.response.status_code': statusCode })
+      request.span?.end(!isComplete(raw) ? 'the client has gone' : statusCode >= 500 ? `status ${statusCode}` : null)
+      request.routeOptions.config.observe!(statusCode, (clock.monotonicMs() - startMs) / 1000, reply.bodyBytes)
+    })
+    next()
+  })
+  app.addHook('onSend', compress)
+  app.addHook('onSend', (request, reply, payload, next) => {
+    if (payload instanceof Readable) {
+      payload.on('data', (chunk: Uint8Array) => (reply.bodyBytes += chunk.length))
+      payload.on('error', (thrown) => logSendError(logger, request, thrown))
+    } else if (payload instanceof Uint8Array) reply.bodyBytes = payload.length
+    next()
+  })
+}
+
+/** Adds the CORS headers, and rejects changes by pages of other origins. */
+function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
+  app.addHook('onRequest', ({ headers, method, routeOptions: { config } }, reply, next) => {
+    const { origin = '' } = headers
+    const vary = config.api ? (config.compress ? 'Accept-Encoding, Origin' : 'Origin') : config.compress ? 'Accept-Encoding' : ''
+    if (vary !== '') reply.raw.setHeader('Vary', vary)
+    if (config.api && origin !== '') for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
+    if (config.readsOnly === true || !isUnsafeMethod(method) || policy.allowsChange(headers)) next()
+    else send(reply, crossOriginRefusal)
+  })
+}
+
+/** Calls the handler of a route and sends its response. */
+async function serve(route: Route, prefix: string, { logger, memory }: RouteDependencies, request: FastifyRequest, reply: FastifyReply) {
+  const { raw, method, cancellation } = request
+  const { path, query } = splitUrl(request.url)
+  const form = new Form()
+  if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) form.add(query)
+  else await readForm(raw, form, query)
+  const response = await route.handler({
+    method,
+    path: path.slice(prefix.length),
+    query,
+    parameters: request.params as ApiRequest['parameters'],
+    form,
+    header: (name) => {
+      const value = raw.headers[name]
+      return Array.isArray(value) ? value.join(', ') : (value ?? '')
+    },
+    remoteAddress: raw.socket.remoteAddress ?? '',
+    cancellation,
+    get signal() {
+      return signalOf(cancellation)
+    },
+    span: request.span,
+    raw,
+  })
+  const isClosed = cancellation.aborted || reply.raw.destroyed
+  if (typeof response === 'function') {
+    try {
+      if (!isClosed) await response(reply.hijack().raw)
+    } catch (thrown) {
+      logSendError(logger, request, thrown)
+      reply.raw.destroy()
+    }
+    return
+  }
+  const { body } = response
+  if (typeof body === 'string') send(reply, response)
+  else if (isClosed) return releasePages(body)
+  else {
+    reply.raw.once('close', () => releasePages(body))
+    const progress = memory.hold(reply.raw, byteLength(body))
+    if (progress === null) send(reply, memoryExhausted)
+    else send(reply, response, progress)
+  }
+  // Tells Fastify that the response is on its way, although compression may not have finished.
+  return reply
+}
+
+const memoryExhausted: ApiResponse = {
+  ...failure(503, 'unavailable', 'too many large answers are being sent to slow clients; try again, or request less data'),
+  headers: { 'Retry-After': '5' },
+}
+
+function logSendError(logger: Logger, request: FastifyRequest, thrown: unknown): void {
+  logger.error({ err: messageOf(thrown), handler: request.routeOptions.config.label }, 'Error while sending a response')
+}
+
+function signalOf(cancellation: Cancel): AbortSignal {
+  const controller = new AbortController()
+  if (cancellation.aborted) controller.abort()
+  else cancellation.addEventListener('abort', () => controller.abort())
+  return controller.signal
+}
+
+function beginSpan(tracer: Tracer, { method = 'GET', url = '/', headers: { traceparent } }: IncomingMessage): Span | null {
+  const { path } = splitUrl(url)
+  const attributes = { 'http.request.method': method, 'url.path': path }
+  return tracer.begin(`${method} ${path}`, 'server', attributes, typeof traceparent === 'string' ? traceparent : '')
+}
+
+/** Whether a closed response was sent completely. With HTTP/2, `writableFinished` is also true for a stream that the client cancelled. */
+function isComplete(response: ServerResponse): boolean {
+  return 'stream' in response ? response.writableEnded : response.writableFinished
+}
