@@ -38,9 +38,9 @@ export class HistoryClient {
     const id = this.#ids++
     const answer = Promise.withResolvers<unknown>()
     this.#calls.set(id, answer)
-    const tell = (message: ToHistory): void => thread.send(message)
-    const cancel = (): void => tell({ kind: 'cancel', id })
-    tell({ kind: 'call', id, name, body })
+    const post = (message: ToHistory): void => thread.send(message)
+    const cancel = (): void => post({ kind: 'cancel', id })
+    post({ kind: 'call', id, name, body })
     if (signal?.aborted === true) cancel()
     else signal?.addEventListener('abort', cancel, { once: true })
     try {

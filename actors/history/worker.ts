@@ -14,12 +14,12 @@ type Handlers = Readonly<{
 }>
 
 export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<BucketPorts, 'userAgent'>): void {
-  const tell = (message: FromHistory): void => port.send(message)
+  const post = (message: FromHistory): void => port.send(message)
   const { config, configFile, options, userAgent } = setup
   const readConfig = (): string => (config === '' ? decodeText(ports.disk.read(configFile)) : config)
-  const logger = toldLogger(tell)
+  const logger = forwardingLogger(post)
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
-  const history = new History(options, { ...ports, bucket, logger, listed: (status) => tell({ kind: 'status', status }) })
+  const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
   const handlers: Handlers = {
     list: async () => (await history.list(), null),
     read: (question, cancel) => history.read(question, cancel),
@@ -47,23 +47,23 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
     Promise.resolve()
       .then(() => handler(body, cancel))
       .then(
-        (answer) => tell({ kind: 'answer', id, body: answer }),
+        (answer) => post({ kind: 'answer', id, body: answer }),
         (thrown: unknown) => {
           const known = thrown instanceof PromhiveError ? thrown : null
           if (known === null)
-            tell({ kind: 'log', level: 'error', fields: { err: (thrown as Error).stack }, message: 'BUG: the history has failed' })
-          tell({ kind: 'failure', id, code: known?.code ?? 'INTERNAL', message: messageOf(thrown), detail: {} })
+            post({ kind: 'log', level: 'error', fields: { err: (thrown as Error).stack }, message: 'BUG: the history has failed' })
+          post({ kind: 'failure', id, code: known?.code ?? 'INTERNAL', message: messageOf(thrown), detail: {} })
         },
       )
       .finally(() => running.delete(id))
   })
 }
 
-function toldLogger(tell: (message: FromHistory) => void): Logger {
+function forwardingLogger(post: (message: FromHistory) => void): Logger {
   const at =
     (level: 'debug' | 'info' | 'warn' | 'error'): Logger['info'] =>
     (fields, message) =>
-      tell({ kind: 'log', level, fields, message })
+      post({ kind: 'log', level, fields, message })
   const logger: Logger = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child: () => logger }
   return logger
 }

@@ -35,7 +35,7 @@ const deadlineMs = 3_600_000
 export class BroughtBlocks {
   readonly #deps: BroughtBlocksDependencies
   readonly #directory: string
-  readonly #telling = new Set<number>()
+  readonly #notifying = new Set<number>()
   #timer: Timer | null = null
   #stopped = false
 
@@ -65,13 +65,13 @@ export class BroughtBlocks {
       disk.remove(this.#directory)
       return logger.info({}, 'All nodes of the hive have the samples that this one has brought along')
     }
-    for (const node of missing) if (!this.#telling.has(node) && membership.isAlive(node)) void this.#tell(node)
+    for (const node of missing) if (!this.#notifying.has(node) && membership.isAlive(node)) void this.#notify(node)
     this.#timer = clock.after(lookEveryMs, () => this.#look())
   }
 
-  async #tell(node: number): Promise<void> {
+  async #notify(node: number): Promise<void> {
     const { membership, peers, disk, clock, logger } = this.#deps
-    this.#telling.add(node)
+    this.#notifying.add(node)
     try {
       const { number } = membership
       if (node === number) await this.#place()
@@ -85,7 +85,7 @@ export class BroughtBlocks {
       )
       await clock.sleep(lookEveryMs)
     } finally {
-      this.#telling.delete(node)
+      this.#notifying.delete(node)
     }
   }
 

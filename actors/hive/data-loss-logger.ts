@@ -14,14 +14,14 @@ const quietMs = 10_000
 export class DataLossLogger {
   readonly #deps: DataLossLoggerDependencies
   readonly #unwatch: () => void
-  #toldMs: number
+  #loggedMs: number
   #timer: Timer | null = null
 
   constructor(deps: DataLossLoggerDependencies) {
     this.#deps = deps
-    this.#toldMs = this.#newestMs
+    this.#loggedMs = this.#newestMs
     this.#unwatch = deps.membership.onChange(() => {
-      if (this.#newestMs > this.#toldMs) this.#timer ??= deps.clock.after(quietMs, () => this.#tell())
+      if (this.#newestMs > this.#loggedMs) this.#timer ??= deps.clock.after(quietMs, () => this.#log())
     })
   }
 
@@ -29,11 +29,11 @@ export class DataLossLogger {
     return goneOf(this.#deps.membership.table)?.toMs ?? 0
   }
 
-  #tell(): void {
+  #log(): void {
     const { membership, logger } = this.#deps
     const { table, number } = membership
     this.#timer = null
-    this.#toldMs = Math.max(this.#toldMs, this.#newestMs)
+    this.#loggedMs = Math.max(this.#loggedMs, this.#newestMs)
     const first = table.nodes.find((node) => node.state !== 'left' && (node.number === number || membership.isAlive(node.number)))
     const gone = goneStatus(table)
     if (gone !== null && first?.number === number) logger.error(gone, describeGone(gone))

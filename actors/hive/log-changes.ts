@@ -142,8 +142,8 @@ export class LogChanges {
     const views = await Promise.allSettled(
       others.map((node) => ask(node.number, { kind: 'look', shards: [shard], revision: table.revision }, askMs) as Promise<PeerView>),
     )
-    const told = views.map((view) => (view.status === 'fulfilled' ? (view.value.applied?.[0] ?? 0) : 0))
-    const applied = base > 0 ? [base] : [appliedTo(shard), ...told]
+    const appliedOffsets = views.map((view) => (view.status === 'fulfilled' ? (view.value.applied?.[0] ?? 0) : 0))
+    const applied = base > 0 ? [base] : [appliedTo(shard), ...appliedOffsets]
     return goneBehind(row, {
       offset, applied, newestMs: await newestMs(shard), isTorn: base === 0 && isTorn(shard, offset), nowMs: clock.nowMs(),
     }) // prettier-ignore

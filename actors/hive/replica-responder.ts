@@ -105,12 +105,12 @@ export class ReplicaResponder implements OwnReplicas {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isPartitioned) return applied
-      const told = hiveLog.endOf(shard).then(
+      const confirmed = hiveLog.endOf(shard).then(
         // the end of a new, empty log says nothing about the lost one
         (end) => (workers.isFollowing(shard) ? { end, isSure: true } : applied),
         () => applied,
       )
-      return Promise.race([told, clock.sleep(lookWaitMs).then(() => applied)])
+      return Promise.race([confirmed, clock.sleep(lookWaitMs).then(() => applied)])
     })
     const { here } = membership
     const found = await Promise.all(looks)

@@ -25,7 +25,7 @@ export class RetentionHorizon {
     return this.#heard.get(limit) ?? -Infinity
   }
 
-  tell(limit: string, fromMs: number): void {
+  publish(limit: string, fromMs: number): void {
     if (fromMs === -Infinity) return
     this.#hear(limit, fromMs)
     this.#bus.publish(subject, { body: { limit, fromMs: this.fromMs(limit) } satisfies Room })

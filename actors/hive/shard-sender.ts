@@ -187,18 +187,21 @@ export class ShardSender {
   async #takeOver(): Promise<void> {
     const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
-    const told = await readSent(value)
+    const storedProgress = await readSent(value)
     const begin = logOf(membership.table.rows[shard]!)
     // the servers may have lost the progress of remote write
-    const recalled = told === null && begin > 1 ? await this.#recall() : null
-    const known = told !== null && told.version === this.#untold?.version ? this.#untold : (told ?? recalled?.sent ?? null)
+    const recalled = storedProgress === null && begin > 1 ? await this.#recall() : null
+    const known =
+      storedProgress !== null && storedProgress.version === this.#untold?.version
+        ? this.#untold
+        : (storedProgress ?? recalled?.sent ?? null)
     const sent = known === null ? null : sentInLog(known, begin)
-    const owner = told === null ? 0 : sent!.owner
+    const owner = storedProgress === null ? 0 : sent!.owner
     const isElsewhere = recalled === null ? owner !== 0 && owner !== membership.number && membership.isAlive(owner) : !recalled.isSure
     if (isElsewhere) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
-      if (clock.monotonicMs() - sinceMs < (told === null ? lostMsMax : handOverMsMax)) return
+      if (clock.monotonicMs() - sinceMs < (storedProgress === null ? lostMsMax : handOverMsMax)) return
     }
     const bases = file.bases(shard)
     // if no node knows the progress of remote write, it begins with the oldest stored record of the lost log
@@ -277,16 +280,16 @@ export class ShardSender {
   /** Keeps a base from before the first record that the sender still needs, and the log from there on. */
   async #standBy(): Promise<void> {
     const { shard, file, hiveLog, workers, remoteWrite } = this.#deps
-    const told = await readSent(this.#deps.value)
-    if (told !== null) this.#heard = told
+    const stored = await readSent(this.#deps.value)
+    if (stored !== null) this.#heard = stored
     const begin = logOf(this.#deps.membership.table.rows[shard]!)
-    await this.#ensureBase(neededBy(told, begin), told?.owner)
+    await this.#ensureBase(neededBy(stored, begin), stored?.owner)
     const bases = file.bases(shard)
     const newest = bases.at(-1)
     if (newest === undefined) return
     const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newest) > newBaseAgeMs
     if (isOld && workers.appliedTo(shard) > newest) await this.#takeBase()
-    const needed = told === null ? 0 : neededBy(told, begin)
+    const needed = stored === null ? 0 : neededBy(stored, begin)
     while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
     if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
     hiveLog.keepFrom(shard, bases[0]! + 1)

@@ -25,7 +25,7 @@ export type SpoolDependencies = Readonly<{
 }>
 
 const retryMs = 500
-const tellAfterMs = 10_000
+const warnAfterMs = 10_000
 /** How late spooled samples may reach their shard. When the servers are down for longer, samples are lost. */
 const lateWindowMs = 7 * 86_400_000
 
@@ -40,7 +40,7 @@ type Place = {
   taken: { spoolOffset: number; offset: number }[]
   /** Grows when everything is to be sent once more. */
   turn: number
-  /** The last record whose writer was told that it is spooled. */
+  /** The last record whose writer was notified that it is spooled. */
   newest: Promise<RecordId | null>
 }
 
@@ -60,7 +60,7 @@ export class Spool {
   readonly #sending = new Set<number>()
   /** Why the servers took no record last. */
   #why = ''
-  #isTold = false
+  #hasWarned = false
   #isWatched = false
   #stopped = false
 
@@ -118,7 +118,7 @@ export class Spool {
       place.sent = outcome.offset
       place.taken.push({ spoolOffset: outcome.offset, offset: taken })
     } else {
-      this.#tellLater()
+      this.#warnLater()
       this.#begin(shard)
     }
     await this.#deps.show(shard)
@@ -156,14 +156,14 @@ export class Spool {
   }
 
   /** Warns only when the servers stay down: a lost answer, or a change of their leader, needs no message. */
-  #tellLater(): void {
+  #warnLater(): void {
     if (this.#isWatched) return
     this.#isWatched = true
     const { clock, logger } = this.#deps
-    clock.after(tellAfterMs, () => {
+    clock.after(warnAfterMs, () => {
       this.#isWatched = false
-      if (this.isEmpty || this.#isTold || this.#stopped) return
-      this.#isTold = true
+      if (this.isEmpty || this.#hasWarned || this.#stopped) return
+      this.#hasWarned = true
       logger.warn({ why: this.#why }, 'The servers of the hive accept no records: this node stores new samples on its disk')
     })
   }
@@ -175,8 +175,8 @@ export class Spool {
       .catch((thrown: unknown) => this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'cannot send kept records: they stay on disk'))
       .finally(() => {
         this.#sending.delete(shard)
-        if (!this.#isTold || !this.isEmpty) return
-        this.#isTold = false
+        if (!this.#hasWarned || !this.isEmpty) return
+        this.#hasWarned = false
         this.#deps.logger.info({}, 'The servers of the hive have everything that was kept for them')
       })
   }

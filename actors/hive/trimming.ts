@@ -6,7 +6,7 @@ import type { Bus, Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 
 const subject = 'hive.needs'
-const tellEveryMs = 10_000
+const reportEveryMs = 10_000
 
 /** First offsets needed, by shard. */
 type Needs = Readonly<{ node: number; needs: readonly (readonly [shard: number, offset: number])[] }>
@@ -38,7 +38,7 @@ export class Trimming {
 
   #later(): void {
     if (this.#stopped) return
-    this.#timer = this.#deps.clock.after(tellEveryMs, () => {
+    this.#timer = this.#deps.clock.after(reportEveryMs, () => {
       this.#look()
       this.#later()
     })

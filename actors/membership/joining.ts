@@ -169,13 +169,14 @@ async function untilAvailable<T>(
   deadlineMs: number,
 ): Promise<T> {
   const endMs = clock.monotonicMs() + deadlineMs
-  for (let told = ''; ;) {
+  for (let logged = ''; ;) {
     try {
       return await work()
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
-      if (thrown.message !== told) logger.warn({ why: thrown.message }, 'The servers of the hive are not ready for this node, which waits')
-      told = thrown.message
+      if (thrown.message !== logged)
+        logger.warn({ why: thrown.message }, 'The servers of the hive are not ready for this node, which waits')
+      logged = thrown.message
       await clock.sleep(againMs)
     }
   }

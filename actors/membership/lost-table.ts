@@ -31,7 +31,7 @@ export class LostTable {
   readonly #logger: Logger
   #heartbeats = 0
   #isLooking = false
-  #isTold = false
+  #hasWarned = false
   /** When the hive was last known to be on other servers, or may have been. */
   #elsewhereMs: number
 
@@ -72,13 +72,13 @@ export class LostTable {
     const found = await localTable.refresh()
     if (found !== null) {
       this.#elsewhereMs = this.#clock.monotonicMs()
-      this.#isTold = false
+      this.#hasWarned = false
       // the servers have lost the latest changes: this node writes its newer table
       if (found.hive === own.hive && found.revision < own.revision) await localTable.change(() => ({}), 0)
       return
     }
-    if (!this.#isTold) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore
-    this.#isTold = true
+    if (!this.#hasWarned) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore
+    this.#hasWarned = true
     if (this.others === null) return
     const { hearing, unresponsive, groups } = await this.others()
     const nowMs = this.#clock.monotonicMs()

@@ -53,7 +53,7 @@ export class NodeMembership implements Membership {
   #endedMs: number | null = null
   #timer: Timer | null = null
   readonly #reachedBy: () => ReachedBy
-  #telling = false
+  #isPublishingAddress = false
   #planning = false
   /** The state in which nothing had to be planned: the planner does not examine the same state every second. */
   #settled: Readonly<{ table: ClusterTable; there: string; untilMs: number }> | null = null
@@ -165,7 +165,7 @@ export class NodeMembership implements Membership {
     if (hash === this.#configuration) return
     if (this.#configuration === '') this.work.begin()
     this.#configuration = hash
-    this.#tell()
+    this.#sendHeartbeat()
     this.#lookAround()
   }
 
@@ -272,17 +272,17 @@ export class NodeMembership implements Membership {
 
   #heartbeat(): void {
     if (this.#stopped) return
-    this.#tell()
+    this.#sendHeartbeat()
     this.#lookAround()
     this.#admission.look(this.table, (node) => this.sinceHeartbeatMs(node))
     void this.#lost.look()
     void this.#unreached.look(this)
-    void this.#tellAddress()
+    void this.#publishAddress()
     void this.#plan()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
   }
 
-  #tell(): void {
+  #sendHeartbeat(): void {
     const unseen = this.#unseen()
     const heartbeat: Heartbeat = {
       number: this.number,
@@ -364,15 +364,15 @@ export class NodeMembership implements Membership {
         return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
       },
     )
-    this.#tellUnseen(sharing.map(({ number }) => number))
+    this.#updateUnseen(sharing.map(({ number }) => number))
     for (const handler of this.#handlers) handler()
   }
 
-  /** A shard's new leader acknowledges nothing until this one has given up leadership, so it is told before the next heartbeat is due. */
+  /** A shard's new leader acknowledges nothing until this one has given up leadership, so it is notified before the next heartbeat is due. */
   #announceLeadership(): void {
     const before = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
-    if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#tell()
+    if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
   }
 
   #unseenOf(node: number): readonly string[] {
@@ -380,7 +380,7 @@ export class NodeMembership implements Membership {
   }
 
   /** Targets of a job that a node cannot discover are scraped by those that can. */
-  #tellUnseen(sharing: readonly number[]): void {
+  #updateUnseen(sharing: readonly number[]): void {
     const unseen = new Map<string, Set<number>>()
     for (const node of sharing) {
       for (const job of this.#unseenOf(node)) {
@@ -408,19 +408,19 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Tells the others of a new address or certificate: until then they cannot ask this node. */
-  async #tellAddress(): Promise<void> {
-    if (this.#telling) return
+  /** Notifies the others of a new address or certificate: until then they cannot ask this node. */
+  async #publishAddress(): Promise<void> {
+    if (this.#isPublishingAddress) return
     const { address, certificate } = this.#reachedBy()
     const change = ({ nodes }: ClusterTable): Partial<ClusterTable> | null =>
       nodes.some((node) => node.number === this.number && (node.address !== address || node.certificate !== certificate))
         ? { nodes: nodes.map((node) => (node.number === this.number ? { ...node, address, certificate } : node)) }
         : null
     if (change(this.table) === null) return
-    this.#telling = true
+    this.#isPublishingAddress = true
     // servers that are down are asked again with the next heartbeat
     await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
-    this.#telling = false
+    this.#isPublishingAddress = false
   }
 
   /** A node that was partitioned together with its server has heard its own heartbeats, and takes all others for lost until their heartbeats arrive. */

@@ -105,7 +105,7 @@ export class OwnWork implements WorkShare {
     this.#sharing = sharing
     this.#own = own
     this.#letGoLater()
-    if (changed) this.#tell()
+    if (changed) this.#notify()
     if (this.#missed.size > 0) this.#clock.after(keepMs, () => this.#missed.clear())
   }
 
@@ -121,8 +121,8 @@ export class OwnWork implements WorkShare {
     if (textOf(seeing) === textOf(this.#seeing)) return
     this.#seeingBefore = { nodes: this.#seeing, untilMs: this.#clock.monotonicMs() + keepMs }
     this.#seeing = seeing
-    this.#tell()
-    this.#clock.after(keepMs, () => this.#tell())
+    this.#notify()
+    this.#clock.after(keepMs, () => this.#notify())
   }
 
   #letGoLater(): void {
@@ -133,11 +133,11 @@ export class OwnWork implements WorkShare {
       const nowMs = this.#clock.monotonicMs()
       for (const [slot, untilMs] of this.#leaving) if (untilMs <= nowMs) this.#leaving.delete(slot)
       this.#letGoLater()
-      this.#tell()
+      this.#notify()
     })
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const handler of this.#handlers) handler()
   }
 }

@@ -3,7 +3,7 @@ import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { RelabelRule } from '../../src/relabel/rule.ts'
 import { channel } from '../../protocols/bus/control.ts'
 
-/** Tells a node to which Alertmanagers it sends its alerts from now on. */
+/** Notifies a node to which Alertmanagers it sends its alerts from now on. */
 export const assignAlerting = channel<AlertingOptions<RelabelRule>, null>('notifier.assign')
 
 /** Passes on all targets that discovery has found for an entry of `alerting.alertmanagers`. */

@@ -25,14 +25,14 @@ export type LoggedQuery = Readonly<{
 }>
 
 /** Interval between messages about lost lines in the program's own log. */
-const toldEveryMs = 60_000
+const warnEveryMs = 60_000
 
 export class QueryLog {
   readonly #deps: QueryLogDependencies
   readonly #enabled: Numbers
   readonly #failures: Numbers
   #file: LineFile | null = null
-  #toldAtMs = -Infinity
+  #warnedAtMs = -Infinity
 
   constructor(deps: QueryLogDependencies) {
     this.#deps = deps
@@ -64,8 +64,8 @@ export class QueryLog {
   #lost(lines: number, why: string): void {
     this.#failures.inc(lines)
     const now = this.#deps.clock.monotonicMs()
-    if (now - this.#toldAtMs < toldEveryMs) return
-    this.#toldAtMs = now
+    if (now - this.#warnedAtMs < warnEveryMs) return
+    this.#warnedAtMs = now
     this.#deps.logger.warn({ lines, err: why }, 'lines of the query log are lost')
   }
 }

@@ -409,8 +409,8 @@ export class QueryService {
       const { answer } = stage
       if (warnings.size + lacks.size === 0) return answer as T
       if (lacks.size > 0) this.#partial?.inc()
-      const told = { ...answer, warnings: [...answer.warnings, ...warnings, ...lacks] }
-      return (lacks.size === 0 ? told : { ...told, lacks: [...lacks] }) as T
+      const annotated = { ...answer, warnings: [...answer.warnings, ...warnings, ...lacks] }
+      return (lacks.size === 0 ? annotated : { ...annotated, lacks: [...lacks] }) as T
     } finally {
       if (id !== null) await workers.ask(coordinator, operations.queryDrop, { id }).catch(() => {})
     }

@@ -30,7 +30,7 @@ export class SeriesMetadata {
   readonly #deps: SeriesMetadataDependencies
   readonly #known = new Map<string, SentMetadata>()
   /** The time of the last report for each family. */
-  readonly #toldMs = new Map<string, number>()
+  readonly #reportedMs = new Map<string, number>()
   #askedMs = -Infinity
   #waitMs = 500
   #asking: Promise<void> | null = null
@@ -81,12 +81,12 @@ export class SeriesMetadata {
     this.#asking ??= metadata().then((all) => {
       for (const one of all) {
         this.#known.set(one.family, one)
-        this.#toldMs.set(one.family, startedMs)
+        this.#reportedMs.set(one.family, startedMs)
       }
-      for (const [family, toldMs] of this.#toldMs) {
-        if (startedMs - toldMs <= keptMs) continue
+      for (const [family, reportedMs] of this.#reportedMs) {
+        if (startedMs - reportedMs <= keptMs) continue
         this.#known.delete(family)
-        this.#toldMs.delete(family)
+        this.#reportedMs.delete(family)
       }
       this.#knownMs = startedMs
       done()

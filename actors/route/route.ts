@@ -16,7 +16,7 @@ import { routeMachine, type RouteWork } from './machine.ts'
 export type RouteDependencies = Readonly<{
   runtime: ActorRuntime
   clock: Clock
-  pipeline: Pick<Pipeline, 'flush' | 'lastToldMs' | 'untilUnmutedMs'>
+  pipeline: Pick<Pipeline, 'flush' | 'lastNotifiedMs' | 'untilUnmutedMs'>
   decisions: Decisions
   events: EventRecorder | null
   /** No notification is sent before this time (--dispatch.start-delay). */
@@ -120,10 +120,10 @@ export class RouteActor implements RouteWork {
     const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)
     const dueMs = startsAtMs + this.route.groupWaitMs
     if (dueMs >= nowMs) return dueMs
-    const toldMs = this.#deps.pipeline.lastToldMs(group)
-    if (toldMs === null) return nowMs
+    const notifiedMs = this.#deps.pipeline.lastNotifiedMs(group)
+    if (notifiedMs === null) return nowMs
     const { groupIntervalMs } = this.route
-    return toldMs + Math.max(1, Math.ceil((nowMs - toldMs) / groupIntervalMs)) * groupIntervalMs
+    return notifiedMs + Math.max(1, Math.ceil((nowMs - notifiedMs) / groupIntervalMs)) * groupIntervalMs
   }
 
   /** Flushes a group now instead of when it is due. Resolves when receivers have been notified, if necessary; false if there is no such group. */

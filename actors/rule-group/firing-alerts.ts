@@ -1,4 +1,4 @@
-// Every node of a hive tells the others which alerts it sends. A node that takes over a rule group then continues them at once, also where the series ALERTS
+// Every node of a hive announces to the others which alerts it sends. A node that takes over a rule group then continues them at once, also where the series ALERTS
 // was on nodes that have died together with the previous one. Otherwise Alertmanagers would take these alerts for resolved.
 import type { Bus } from '../../cluster/ports.ts'
 import { labelsKey } from '../../src/model/labels.ts'
@@ -40,7 +40,7 @@ export class FiringAlerts {
   }
 
   /** @param rule names the rule in the same way on all nodes. */
-  tell(rule: string, alerts: readonly Alert[]): void {
+  publish(rule: string, alerts: readonly Alert[]): void {
     let update = { rule, firing: [] as SentAlert[], resolved: [] as string[] }
     let characters = 0
     for (const { state, labels, annotations, value, activeAtMs, firedAtMs, validUntilMs } of alerts) {

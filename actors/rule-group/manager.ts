@@ -100,7 +100,7 @@ export class RuleManager {
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(slotIn(share, group)) === true }),
-      tell: (group, rule, alerts) => deps.firing?.tell(ruleKey(group, rule), alerts),
+      onAlertsSent: (group, rule, alerts) => deps.firing?.publish(ruleKey(group, rule), alerts),
       notify: (expr, alerts) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
     if (deps.firing !== undefined)

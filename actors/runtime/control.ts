@@ -64,7 +64,7 @@ export class ControlPlane {
   }
 
   /** Sends a message to a node without waiting for an answer. */
-  tell<Q>(channel: Channel<Q, null>, message: Q, node = this.node): void {
+  notify<Q>(channel: Channel<Q, null>, message: Q, node = this.node): void {
     this.#deps.bus.publish(subjectOf(node, channel), { body: message })
   }
 }

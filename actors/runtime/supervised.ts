@@ -216,20 +216,20 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     const delayMs = backOffMs(policy, this.#failures, random)
     this.#failures++
     const stack = thrown instanceof Error ? thrown.stack : undefined
-    const told = { actor: this.id, err: messageOf(thrown), stack }
+    const logFields = { actor: this.id, err: messageOf(thrown), stack }
     try {
       onFailure?.(thrown)
     } catch (again) {
       logger.error({ actor: this.id, err: messageOf(again) }, 'Cannot tidy up after an actor that failed')
     }
     if (this.#stopping || this.#hasEnded) {
-      logger.error(told, 'Actor failed and has ended')
+      logger.error(logFields, 'Actor failed and has ended')
       return void this.#end('stopped')
     }
     this.restarts++
     this.status = 'waiting'
     counts.restarted()
-    logger.error({ ...told, restart_in: `${Math.round(delayMs)}ms` }, 'Actor failed')
+    logger.error({ ...logFields, restart_in: `${Math.round(delayMs)}ms` }, 'Actor failed')
     this.#timer = clock.after(delayMs, () => this.start())
   }
 

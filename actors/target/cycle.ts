@@ -1,5 +1,5 @@
 // The cycle of a target: waits for a slot, scrapes, and waits for the next slot. This is not part of the target's machine, because transitions, timers and child actors for each
-// scrape would be too expensive with a hundred thousand targets. The machine (machine.ts) owns the cycle, and is told when it rests.
+// scrape would be too expensive with a hundred thousand targets. The machine (machine.ts) owns the cycle, and is notified when it rests.
 import type { Timer } from '../../src/ports/clock.ts'
 import type { SlotTimers } from './slot-timers.ts'
 
@@ -113,8 +113,8 @@ export class ScrapeCycle {
     const asked = this.#asked
     if (asked !== null) {
       this.#asked = null
-      const tell = (): void => asked.forEach((done) => done())
-      scrape.then(tell, tell)
+      const notify = (): void => asked.forEach((done) => done())
+      scrape.then(notify, notify)
     }
     return scrape.then(this.#done, (thrown: unknown) => {
       this.#failed(thrown)

@@ -6,7 +6,7 @@ import type { BusMessage, BusReply } from '../ports.ts'
 /** A BusReply that notifies when the other side stops. */
 export interface ReplyTarget extends BusReply {
   /** Calls back once, when the other side goes or has already gone. */
-  onUnwanted(tell: () => void): void
+  onUnwanted(notify: () => void): void
 }
 
 /** Answers a reader has not taken yet before `room` makes responders wait, and before a stream that does not wait is failed. */
@@ -20,7 +20,7 @@ export const noReply: ReplyTarget = {
   end: () => {},
   fail: () => {},
   room: () => Promise.resolve(),
-  onUnwanted: (tell) => tell(),
+  onUnwanted: (notify) => notify(),
 }
 
 /** Creates one reply for each of several responders: the first answer determines the responder, and the others are stopped. */
@@ -32,7 +32,7 @@ export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   const claim = (self: ReplyTarget): boolean => {
     if (owner === null) {
       owner = self
-      for (const [other, tells] of silenced) if (other !== self) for (const tell of tells.splice(0)) tell()
+      for (const [other, listeners] of silenced) if (other !== self) for (const notify of listeners.splice(0)) notify()
     }
     return owner === self
   }
@@ -48,12 +48,12 @@ export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
         if (owner === self || (owner === null && ++silent === responders)) target.fail(thrown)
       },
       room: () => (self.wanted ? target.room() : Promise.resolve()),
-      onUnwanted(tell) {
-        if (!self.wanted) return tell()
-        let told = false
+      onUnwanted(notify) {
+        if (!self.wanted) return notify()
+        let notified = false
         const once = (): void => {
-          if (!told) tell()
-          told = true
+          if (!notified) notify()
+          notified = true
         }
         silenced.get(self)!.push(once)
         target.onUnwanted(once)
@@ -73,7 +73,7 @@ class Answers implements ReplyTarget {
   #failure: unknown = null
   #wake: (() => void) | null = null
   #rooms: (() => void)[] = []
-  #tells: (() => void)[] = []
+  #listeners: (() => void)[] = []
 
   constructor(clock: Clock, subject: string, deadlineMs: number) {
     this.#timer = clock.after(deadlineMs, () =>
@@ -98,9 +98,9 @@ class Answers implements ReplyTarget {
     if (!this.wanted || this.#ready.length < windowMessages) return Promise.resolve()
     return new Promise((resolve) => this.#rooms.push(resolve))
   }
-  onUnwanted(tell: () => void): void {
-    if (this.wanted) this.#tells.push(tell)
-    else tell()
+  onUnwanted(notify: () => void): void {
+    if (this.wanted) this.#listeners.push(notify)
+    else notify()
   }
 
   /** Returns the next answer, or null at the end. After the responder's last answer, throws its error, if any. */
@@ -129,7 +129,7 @@ class Answers implements ReplyTarget {
     this.#failure = failure
     this.#timer.cancel()
     for (const resolve of this.#rooms.splice(0)) resolve()
-    for (const tell of this.#tells.splice(0)) tell()
+    for (const notify of this.#listeners.splice(0)) notify()
     this.#wakeUp()
   }
   #wakeUp(): void {

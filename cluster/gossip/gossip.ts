@@ -31,7 +31,7 @@ export type GossipDependencies = Readonly<{
   rng: Rng
   logger: Logger
   payload: Payload
-  events: Omit<MemberEvents, 'tell' | 'refuted'> &
+  events: Omit<MemberEvents, 'broadcast' | 'refuted'> &
     Readonly<{ heardAlive: (name: string) => void; answered: (name: string, seconds: number) => void }>
 }>
 
@@ -63,7 +63,7 @@ export class Gossip {
     this.#fanOut = Math.max(Math.floor(options.peers.length / 2), fanOutMin)
     this.members = new Members(self, clock, rng, options.probeIntervalMs, {
       ...events,
-      tell: (about, message) => this.#spread(about, encodeMessage(message)),
+      broadcast: (about, message) => this.#spread(about, encodeMessage(message)),
       refuted: () => this.#prober.worsen(1),
     })
     this.#prober = new Prober({
@@ -264,7 +264,7 @@ export class Gossip {
     })
   }
 
-  /** Tells all members that this one leaves, and closes. */
+  /** Notifies all members that this one leaves, and closes. */
   async close(): Promise<void> {
     if (this.#closed) return
     const { clock, options } = this.#deps

@@ -16,7 +16,7 @@ export type MemberNode = Readonly<{ name: string; address: NodeAddress }>
 
 export interface MemberEvents {
   /** Passes a message on to the others; it replaces an earlier one about the same member. */
-  tell(about: string, message: Message): void
+  broadcast(about: string, message: Message): void
   joined(member: MemberNode): void
   /** The metadata of a member has changed. */
   updated(): void
@@ -139,7 +139,7 @@ export class Members {
     if (wasHere && Buffer.compare(entry.meta, meta) !== 0) this.#events.updated()
     Object.assign(entry, { address, meta, versions: spoken, incarnation })
     this.#become(entry, 'alive')
-    this.#events.tell(node, message)
+    this.#events.broadcast(node, message)
     if (!wasHere) this.#events.joined(entry)
   }
 
@@ -156,19 +156,19 @@ export class Members {
     self.incarnation = Math.max(incarnation, self.incarnation) + 1
     this.#events.refuted()
     const { name, address, meta } = self
-    this.#events.tell(name, { kind: 'alive', node: name, incarnation: self.incarnation, address, meta, versions })
+    this.#events.broadcast(name, { kind: 'alive', node: name, incarnation: self.incarnation, address, meta, versions })
   }
 
   suspect(message: SuspectMessage): void {
     const entry = this.#entries.get(message.node)
     if (entry === undefined || message.incarnation < entry.incarnation) return
     if (entry.suspicion !== null) {
-      if (this.#confirm(entry, entry.suspicion, message.from)) this.#events.tell(entry.name, message)
+      if (this.#confirm(entry, entry.suspicion, message.from)) this.#events.broadcast(entry.name, message)
       return
     }
     if (entry.state !== 'alive') return
     if (entry === this.#self) return this.#leaving ? undefined : this.#refute(message.incarnation)
-    this.#events.tell(entry.name, message)
+    this.#events.broadcast(entry.name, message)
     entry.incarnation = message.incarnation
     this.#become(entry, 'suspect')
     const count = this.#entries.size
@@ -206,7 +206,7 @@ export class Members {
     this.#calm(entry)
     if (!isHere(entry)) return
     if (entry === this.#self) return this.#leaving ? undefined : this.#refute(message.incarnation)
-    this.#events.tell(entry.name, message)
+    this.#events.broadcast(entry.name, message)
     entry.incarnation = message.incarnation
     this.#become(entry, message.from === message.node ? 'left' : 'dead')
     this.#events.gone(entry)

@@ -19,7 +19,7 @@ const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: t
 
 /** `responder` null: all responders that work on the question. */
 type Order = Readonly<{ question: string; responder: string | null; taken: number }>
-type Asked = { readonly target: ReplyTarget; readonly single: boolean; responder: string | null; untold: number }
+type Asked = { readonly target: ReplyTarget; readonly single: boolean; responder: string | null; unacked: number }
 
 /** @param node a name that is different for every process. */
 export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
@@ -78,9 +78,9 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       if (one.single) return
       // Regularly sends the number of answers read to the responder, but only while the reader has room.
       void one.target.room().then(() => {
-        if (++one.untold < windowMessages / 4 || !asked.has(question)) return
-        order(question, answer.from, one.untold)
-        one.untold = 0
+        if (++one.unacked < windowMessages / 4 || !asked.has(question)) return
+        order(question, answer.from, one.unacked)
+        one.unacked = 0
       })
       return
     }
@@ -102,7 +102,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     checkSubject(subject)
     if (!link.connected) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: there is no connection to NATS`, { subject })
     const question = `${node}.${single ? 'one' : 'many'}.${++questions}`
-    const one: Asked = { target, single, responder: null, untold: 0 }
+    const one: Asked = { target, single, responder: null, unacked: 0 }
     asked.set(question, one)
     target.onUnwanted(() => {
       // A responder that has answered a request knows that it is done.

@@ -129,14 +129,14 @@ export class Feed {
         return
       } catch (thrown) {
         if (beginning !== this.#beginnings) return
-        this.#tell(thrown)
+        this.#logFailure(thrown)
         await link.options.clock.sleep(retryMs[Math.min(tries, retryMs.length - 1)]!)
       }
     }
   }
 
   /** Logs why a stream cannot be read: a refusal as an error, but silence only for debugging, because streams do not answer while they choose a leader. */
-  #tell(thrown: unknown): void {
+  #logFailure(thrown: unknown): void {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
     const why = refusal(messageOf(cause))
@@ -156,7 +156,7 @@ export class Feed {
         round.heardMs = clock.monotonicMs()
         if (error !== null) logger.error({ stream, why: error.message }, 'Cannot read a stream')
         else if (message.headers !== undefined && message.headers.code > 0)
-          this.#told(round, message.headers.code, message.headers.description)
+          this.#onStatus(round, message.headers.code, message.headers.description)
         else this.#take(round, message)
       },
     })
@@ -223,7 +223,7 @@ export class Feed {
   }
 
   /** Handles a status message of the servers about the open portion. */
-  #told(round: Round, code: number, description: string): void {
+  #onStatus(round: Round, code: number, description: string): void {
     if (code === 100) return // a heartbeat
     const { link } = this.#options
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)

@@ -18,7 +18,7 @@ export class Responder implements ReplyTarget {
   readonly #done: () => void
   #ahead = 0
   readonly #rooms: (() => void)[] = []
-  readonly #tells: (() => void)[] = []
+  readonly #listeners: (() => void)[] = []
 
   /** @param post throws if an answer can't be sent. */
   constructor(id: string, single: boolean, post: (answer: Answer) => void, done: () => void) {
@@ -56,9 +56,9 @@ export class Responder implements ReplyTarget {
     if (!this.wanted || this.#ahead < windowMessages) return Promise.resolve()
     return new Promise((resolve) => this.#rooms.push(resolve))
   }
-  onUnwanted(tell: () => void): void {
-    if (this.wanted) this.#tells.push(tell)
-    else tell()
+  onUnwanted(notify: () => void): void {
+    if (this.wanted) this.#listeners.push(notify)
+    else notify()
   }
 
   /** Called when the requester has read this number of answers. */
@@ -71,7 +71,7 @@ export class Responder implements ReplyTarget {
     if (!this.wanted) return
     this.wanted = false
     this.#done()
-    for (const call of [...this.#rooms.splice(0), ...this.#tells.splice(0)]) call()
+    for (const call of [...this.#rooms.splice(0), ...this.#listeners.splice(0)]) call()
   }
 }
 

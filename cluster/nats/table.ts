@@ -22,18 +22,18 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     isBesideOthers: false,
   })
   const changeSubject = `${names.root}.news.table`
-  const watchers = new Set<{ told: TableValue | null; handler: (value: TableValue) => void }>()
+  const watchers = new Set<{ delivered: TableValue | null; handler: (value: TableValue) => void }>()
   let timer: Timer | null = null
   let looking = false
   let again = false
   let untell: (() => void) | null = null
 
-  const tell = (value: TableValue): void => {
+  const notify = (value: TableValue): void => {
     for (const watcher of watchers) {
-      const { told, handler } = watcher
+      const { delivered, handler } = watcher
       // Servers that lost the newest value give its version again.
-      if (told?.version === value.version && Buffer.compare(told.value, value.value) === 0) continue
-      watcher.told = value
+      if (delivered?.version === value.version && Buffer.compare(delivered.value, value.value) === 0) continue
+      watcher.delivered = value
       handler({ value: value.value.slice(), version: value.version })
     }
   }
@@ -46,7 +46,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     looking = true
     void read()
       .then(
-        (value) => value !== null && tell(value),
+        (value) => value !== null && notify(value),
         () => {}, // the next attempt may succeed
       )
       .finally(() => {
@@ -64,7 +64,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       return version
     },
     watch(handler) {
-      const watcher = { told: null, handler }
+      const watcher = { delivered: null, handler }
       watchers.add(watcher)
       if (untell === null) {
         untell = link.onTurn(look)

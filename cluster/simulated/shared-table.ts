@@ -30,7 +30,7 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
       })
     },
     watch(handler) {
-      let told: LogRecord | undefined
+      let delivered: LogRecord | undefined
       let coming = false
       const wake = (): void => {
         if (coming) return
@@ -38,8 +38,8 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
         wire.clock.after(wire.delayMs(), () => {
           coming = false
           const record = stream.at(stream.last)
-          if (!stream.watchers.has(wake) || !wire.hears(stream) || record === undefined || record === told) return
-          told = record
+          if (!stream.watchers.has(wake) || !wire.hears(stream) || record === undefined || record === delivered) return
+          delivered = record
           handler(newest()!)
         })
       }

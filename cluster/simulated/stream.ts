@@ -56,6 +56,6 @@ export class Stream {
   }
 
   changed(): void {
-    for (const tell of this.watchers) tell()
+    for (const notify of this.watchers) notify()
   }
 }

@@ -33,7 +33,7 @@ type Entry = {
   sections: AlertmanagerSections | null
   state: State
   /** The last reported problem, with the generation of the resource. */
-  told: string
+  reported: string
   /** The last warning about files that was logged. */
   fileWarning: string
   assets: ReadonlySet<string>
@@ -59,7 +59,7 @@ export class AlertmanagerConfigs {
   /** Namespaces whose list has not been read yet, and whether a request for it has failed. */
   readonly #unread = new Map<string, 'pending' | 'failed'>()
   #timer: Timer | null = null
-  #told = ''
+  #reported = ''
 
   constructor(
     options: AlertmanagerConfigOptions,
@@ -98,7 +98,7 @@ export class AlertmanagerConfigs {
           const known = this.#entries.get(key)
           if (now === undefined) this.#entries.delete(key)
           else if (known !== undefined) known.resource = now
-          else this.#entries.set(key, { resource: now, sections: null, state: 'waiting', told: '', fileWarning: '', assets: new Set() })
+          else this.#entries.set(key, { resource: now, sections: null, state: 'waiting', reported: '', fileWarning: '', assets: new Set() })
           this.#schedule()
         },
         synced: () => {
@@ -148,8 +148,8 @@ export class AlertmanagerConfigs {
       this.#timer = null
       this.look()
       const now = JSON.stringify(this.sections())
-      if (now !== this.#told) this.#changed()
-      this.#told = now
+      if (now !== this.#reported) this.#changed()
+      this.#reported = now
       if (this.#unread.size === 0 && ![...this.#entries.values()].some(({ state }) => state === 'waiting')) this.#first.resolve()
     })
   }
@@ -177,11 +177,11 @@ export class AlertmanagerConfigs {
     entry.assets = assets
     if (why !== '') entry.state = 'rejected'
     const news = why === '' ? '' : `${resource.generation} ${why}`
-    if (news !== '' && news !== entry.told) {
+    if (news !== '' && news !== entry.reported) {
       this.#ports.log.warn({ kind, namespace, name, err: why }, 'Cannot use a resource of prometheus-operator')
       void reportRejected({ kind, ...resource }, why, this.#eventPorts)
     }
-    if (entry.state !== 'waiting') entry.told = news
+    if (entry.state !== 'waiting') entry.reported = news
   }
 
   #collection<T>(

@@ -64,7 +64,7 @@ export class AssetWatches {
   }
 
   #watch(id: string, kind: 'secrets' | 'configmaps', namespace: string, name: string): Watched {
-    const tell = (): void => this.#changed(id)
+    const notify = (): void => this.#changed(id)
     const watched: Watched = {
       synced: false,
       problem: '',
@@ -72,17 +72,17 @@ export class AssetWatches {
         path: `api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}`,
         field: `metadata.name=${name}`,
         read: kind === 'secrets' ? readSecret : ({ data = {} }: RawAsset) => data,
-        changed: tell,
+        changed: notify,
         synced() {
           watched.synced = true
           watched.problem = ''
-          tell()
+          notify()
         },
         failed(why) {
           // known content stays valid while the API server cannot be reached
           if (watched.synced || watched.problem === why) return
           watched.problem = why
-          tell()
+          notify()
         },
       }),
     }

@@ -21,7 +21,7 @@ export class Bindings {
   readonly #ports: EventPorts
   /** Bindings by id that the status of the resource does not have yet. */
   readonly #wanted = new Map<string, Wanted>()
-  readonly #told = new Set<string>()
+  readonly #reported = new Set<string>()
   #writing = false
   #stopped = false
 
@@ -81,8 +81,8 @@ export class Bindings {
         throw new Error(`server answered ${answer.status}: ${new TextDecoder().decode(answer.body).slice(0, 200)}`)
     } catch (thrown) {
       // logged once for each kind, because usually a right is missing for the whole kind
-      if (this.#told.has(kind)) return
-      this.#told.add(kind)
+      if (this.#reported.has(kind)) return
+      this.#reported.add(kind)
       log.warn({ kind, namespace, name, err: messageOf(thrown) }, 'Cannot write the status of resources of prometheus-operator')
     }
   }

@@ -59,7 +59,7 @@ type Entry = {
   state: MonitorStatus['state']
   reason: string
   /** Generation and message of the last event. */
-  told: string
+  reported: string
   /** The last warning about files that was logged. */
   fileWarning: string
   /** Secrets and ConfigMaps that the resource names. */
@@ -276,7 +276,7 @@ export class Monitors {
               derived: null,
               state: 'waiting',
               reason: '',
-              told: '',
+              reported: '',
               fileWarning: '',
               assets: new Set(),
             })
@@ -406,8 +406,8 @@ export class Monitors {
     this.#updateBinding(id, entry)
     // a new event for each generation of the resource, because Kubernetes deletes events after an hour
     const news = entry.state === 'rejected' ? `${resource.generation} ${entry.reason}` : ''
-    if (news !== '' && news !== entry.told) this.#report(resource, entry.reason)
-    if (entry.state !== 'waiting') entry.told = news
+    if (news !== '' && news !== entry.reported) this.#report(resource, entry.reason)
+    if (entry.state !== 'waiting') entry.reported = news
     return entry.derived !== before
   }
 

@@ -32,7 +32,7 @@ export type RuleEnvironment = Readonly<{
   appender: Appender
   notify: NotifyFunction
   /** In a hive: is told of the same alerts as `notify`. `rule` is the position in the group, and the name. */
-  tell?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
+  onAlertsSent?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
   nowMs: () => number
   monotonicMs: () => number
   logger: Logger
@@ -186,7 +186,7 @@ export class GroupState {
       if (!rule.isBroken) this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
   }
 
-  /** Continues the alerts that another node has sent. @param firing gives those of a rule, which is named as for `tell`. */
+  /** Continues the alerts that another node has sent. @param firing gives those of a rule, which is named as for `onAlertsSent`. */
   inherit(firing: (rule: string) => readonly SentAlert[]): void {
     for (const rule of this.#rules) rule.alerting?.inherit(firing(this.#nameOf(rule)))
   }
@@ -198,7 +198,7 @@ export class GroupState {
   #send(rule: Rule, alerts: readonly Alert[]): void {
     if (alerts.length === 0) return
     this.#environment.notify(rule.query, alerts)
-    this.#environment.tell?.(this.options, this.#nameOf(rule), alerts)
+    this.#environment.onAlertsSent?.(this.options, this.#nameOf(rule), alerts)
   }
 
   #followClock(leadMs: number): void {
@@ -264,8 +264,8 @@ export class GroupState {
       this.canCatchUp ||= !rule.isBroken
       metrics.evaluationFailures.labels(this.key).inc()
       const isCanceled = thrown instanceof PromhiveError && thrown.code === 'QUERY_CANCELED'
-      const told = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
-      if (!isCanceled) this.#logger.warn(told, 'Evaluating rule failed')
+      const logFields = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
+      if (!isCanceled) this.#logger.warn(logFields, 'Evaluating rule failed')
     }
     span?.end(rule.health === 'err' ? rule.lastError : null)
     rule.evaluationMs = monotonicMs() - started

@@ -29,7 +29,7 @@ it.skipIf(launcher === '')('a hive is upgraded from the last release', { timeout
         }
       },
     },
-    { seconds: null, keep: false, told: console.log },
+    { seconds: null, keep: false, onLine: console.log },
   )
   console.log(figures)
   expect(broken).toEqual([])

@@ -102,7 +102,7 @@ export class Answering {
   #fail({ id, op }: WorkerRequest, thrown: unknown): void {
     const { log, send } = this.#deps
     if (thrown instanceof PromhiveError) {
-      if (thrown.code === 'STORAGE_CORRUPT') this.#tellDamage(thrown)
+      if (thrown.code === 'STORAGE_CORRUPT') this.#logDamage(thrown)
       send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: {} })
       return
     }
@@ -111,7 +111,7 @@ export class Answering {
     send({ kind: 'failure', id, code: 'INTERNAL', message: error.message, detail: {} })
   }
 
-  #tellDamage({ message, detail }: PromhiveError): void {
+  #logDamage({ message, detail }: PromhiveError): void {
     const { damagedFiles, log } = this.#deps
     const file = String(detail['file'])
     if (damagedFiles.has(file)) return

@@ -99,7 +99,7 @@ export class Shard {
   /** Whether records were skipped since the start: they may have announced refs. */
   #hasSkipped = false
   /** Whether a message has said since then that samples are dropped. */
-  #hasToldOfLack = false
+  #hasWarnedOfLack = false
   /** Samples before this time may be missing here, although the log had them. Infinity: the next record that has not waited on a disk determines this time. */
   lacksUntilMs = -Infinity
   /** Records that could not be decoded. */
@@ -163,10 +163,10 @@ export class Shard {
     if (this.#oldestMs < Infinity) this.#arrivals.note(offset, this.#oldestMs)
     for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
-    if (unknown > 0 && !this.#hasToldOfLack) {
+    if (unknown > 0 && !this.#hasWarnedOfLack) {
       // writers announce their series again to a log that replaced a lost one, except writers that have ended
       const mayLack = this.#hasSkipped || this.lacksUntilMs > -Infinity || this.log !== 1
-      this.#hasToldOfLack = mayLack
+      this.#hasWarnedOfLack = mayLack
       const why = mayLack
         ? 'samples are dropped whose series were announced in records that are gone: their writers announce them again'
         : 'BUG: samples of a ref that was not announced were dropped'
@@ -202,7 +202,7 @@ export class Shard {
   skip(until: number): void {
     this.applied = until
     this.#hasSkipped = true
-    this.#hasToldOfLack = false
+    this.#hasWarnedOfLack = false
     this.lacksUntilMs = Infinity
     if (until - this.#lastRecord < 2) return
     for (const publisher of this.publishers.values()) {

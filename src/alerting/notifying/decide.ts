@@ -2,7 +2,7 @@
 import { isResolved } from '../alerts/alert.ts'
 import type { NotificationReason } from '../notification.ts'
 import type { Look } from './look.ts'
-import { reasonToNotify, type LastTold } from './reason.ts'
+import { reasonToNotify, type LastNotification } from './reason.ts'
 
 /** The result of a flush for an integration. `earlier`: settled as of the first look; later changes wait for the next flush. */
 export type Outcome = 'settled' | 'earlier' | 'failed'
@@ -16,7 +16,7 @@ export type DecisionView = Readonly<{
   /** The current state of the group. */
   look: Look
   /** The receiver's last notification, from any peer. */
-  entry: LastTold | null
+  entry: LastNotification | null
   unsure: Unsure | undefined
   /** The number of attempts in this flush. */
   attempts: number
@@ -58,6 +58,6 @@ function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionVie
 export function hashesOf(look: Look): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {
   const firing: bigint[] = []
   const resolved: bigint[] = []
-  for (const alert of look.told) (isResolved(alert, look.atMs) ? resolved : firing).push(alert.identity.hash)
+  for (const alert of look.notifiable) (isResolved(alert, look.atMs) ? resolved : firing).push(alert.identity.hash)
   return { firing, resolved }
 }

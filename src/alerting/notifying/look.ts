@@ -1,6 +1,6 @@
 // The alerts of a group at one moment, and which of them receivers should be notified of.
 //
-//   all alerts ─▶ inhibited? ─▶ outside of the route's active times, or within its mute times? ─▶ silenced? ─▶ told
+//   all alerts ─▶ inhibited? ─▶ outside of the route's active times, or within its mute times? ─▶ silenced? ─▶ notifiable
 //
 // Source of the order: alertmanager notify/notify.go, PipelineBuilder.
 import type { Labels } from '../../model/labels.ts'
@@ -17,7 +17,7 @@ export type Muting = Readonly<{ inhibitor: Inhibitor; intervals: TimeIntervals; 
 export type Look = Readonly<{
   atMs: number
   /** Alerts to notify of, in their order. Whether one is resolved is decided only here, so that it does not change while notifications are sent. */
-  told: readonly Alert[]
+  notifiable: readonly Alert[]
   /** Resolved alerts of the whole group. */
   resolved: readonly Alert[]
   inhibited: readonly Readonly<{ alert: AlertIdentity; by: Inhibition }>[]
@@ -29,7 +29,7 @@ export type Look = Readonly<{
   muteReason: 'active_time_interval' | 'mute_time_interval'
 }>
 
-/** Hashes of the alerts that nobody is told of, sorted, so that the same alerts are the same bytes. */
+/** Hashes of the alerts that nobody is notified of, sorted, so that the same alerts are the same bytes. */
 export function mutedHashes({ inhibited, silenced, muted }: Look): BigUint64Array {
   return BigUint64Array.from([...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash))).sort()
 }
@@ -45,7 +45,7 @@ export function lookAt(group: AlertGroup, { inhibitor, intervals, silences }: Mu
   })
   const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
   const isMuted = mutedBy.length > 0
-  const told = isMuted
+  const notifiable = isMuted
     ? []
     : notInhibited.filter(({ identity }) => {
         const by = silencesOf(identity.labels, silences, nowMs)
@@ -54,7 +54,7 @@ export function lookAt(group: AlertGroup, { inhibitor, intervals, silences }: Mu
       })
   return {
     atMs: nowMs,
-    told,
+    notifiable,
     resolved: alerts.filter((alert) => isResolved(alert, nowMs)),
     inhibited,
     silenced,

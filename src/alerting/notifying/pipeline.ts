@@ -14,7 +14,7 @@ import { Ending } from './ending.ts'
 import { lookAt, mutedHashes, timeMute, type Look, type Muting } from './look.ts'
 import type { PipelineDependencies } from './dependencies.ts'
 import { logKeepMs } from './reason.ts'
-import { nameOf, Teller, type RouteLabels } from './teller.ts'
+import { nameOf, IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
 
 /** Options from the configuration. */
 export type PipelineOptions = Muting &
@@ -27,14 +27,14 @@ export class Pipeline {
   readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
   readonly #ending: Ending
-  readonly #teller: Teller
+  readonly #notifier: IntegrationNotifier
   readonly #muteEnds: MuteEnds
 
   constructor(deps: PipelineDependencies, options: PipelineOptions) {
     this.#deps = deps
     this.#options = options
     this.#ending = new Ending(deps.clock)
-    this.#teller = new Teller(deps, options.routeLabels, this.#ending)
+    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending)
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
@@ -48,7 +48,7 @@ export class Pipeline {
   }
 
   /** When receivers were last notified of firing alerts of the group; null if the notification log has no entry, or the group was resolved since. */
-  lastToldMs(group: AlertGroup): number | null {
+  lastNotifiedMs(group: AlertGroup): number | null {
     let last: number | null = null
     for (const receiver of this.#receiversOf(group)) {
       const entry = this.#deps.log.lookUp(group.key, nameOf(group, receiver))
@@ -83,19 +83,19 @@ export class Pipeline {
     if (this.#ending.isLeaving) return
     const first = this.#look(group)
     let second = first
-    if (first.told.length > 0 && peer.position() > 0) {
-      const identities = first.told.map(({ identity }) => identity)
+    if (first.notifiable.length > 0 && peer.position() > 0) {
+      const identities = first.notifiable.map(({ identity }) => identity)
       decisions.note(group.key, 'waiting', first.atMs, identities, `peer ${peer.position() + 1} of ${peer.members().length}`)
       await this.#ending.sleep(peer.position() * peerTimeoutMs)
       if (this.#ending.isLeaving) return
       second = this.#look(group)
     }
-    const isQuiet = first.told.length === 0 || second.told.length === 0
+    const isQuiet = first.notifiable.length === 0 || second.notifiable.length === 0
     const lookAgain = (): Look => this.#look(group)
     const outcomes = isQuiet
       ? []
-      : await Promise.all(this.#receiversOf(group).map((one) => this.#teller.tell(group, one, first, second, lookAgain)))
-    if (second.told.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
+      : await Promise.all(this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, lookAgain)))
+    if (second.notifiable.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
     if (outcomes.includes('failed')) return
     const settled = isQuiet || outcomes.includes('earlier') ? first.resolved : second.resolved
     // alerts that have changed since, because they fire again, stay in the group
@@ -120,7 +120,7 @@ export class Pipeline {
     }
   }
 
-  /** Notes in the notification log that the whole group is muted. Receivers still know what they were told before. */
+  /** Notes in the notification log that the whole group is muted. Receivers still know what they were notified before. */
   async #noteMuted(group: AlertGroup, muted: BigUint64Array): Promise<void> {
     const { log } = this.#deps
     for (const receiver of this.#receiversOf(group)) {

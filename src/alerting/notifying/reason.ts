@@ -22,10 +22,10 @@ export function logKeepMs(route: Intervals, retentionMs: number): number {
 }
 
 /** The part of a log entry that the comparison needs. */
-export type LastTold = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentAtMs: number }>
+export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentAtMs: number }>
 
 export function reasonToNotify(
-  last: LastTold | null,
+  last: LastNotification | null,
   firing: readonly bigint[],
   resolved: readonly bigint[],
   options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; nowMs: number }>,

@@ -9,7 +9,7 @@ import type { Methods } from '../../template/value.ts'
 import type { Notification, NotifiedAlert } from '../notification.ts'
 
 /** The part of a notification that templates use. */
-export type Told = Pick<Notification, 'receiver' | 'groupLabels' | 'routeLabels' | 'alerts' | 'reason' | 'externalUrl'>
+export type TemplateInput = Pick<Notification, 'receiver' | 'groupLabels' | 'routeLabels' | 'alerts' | 'reason' | 'externalUrl'>
 
 const noParams: readonly string[] = []
 
@@ -105,10 +105,10 @@ export type WrittenFields = Readonly<{ status: string | null; commonLabels: Labe
  * The data (dot) for all templates of this notification.
  * @param written is given if the notification was read from a file, whose receiver and end times are already in their final form.
  */
-export function templateData(told: Told, written?: WrittenFields): StructValue {
-  const { alerts } = told
+export function templateData(input: TemplateInput, written?: WrittenFields): StructValue {
+  const { alerts } = input
   const fields = new Map<string, unknown>([
-    ['Receiver', written === undefined ? escapedReceiver(told.receiver) : told.receiver],
+    ['Receiver', written === undefined ? escapedReceiver(input.receiver) : input.receiver],
     ['Status', written?.status ?? statusOf(alerts)],
     [
       'Alerts',
@@ -118,12 +118,12 @@ export function templateData(told: Told, written?: WrittenFields): StructValue {
         alertsMethods,
       ),
     ],
-    ['NotificationReason', told.reason],
-    ['GroupLabels', keyValues(labelPairs(told.groupLabels))],
+    ['NotificationReason', input.reason],
+    ['GroupLabels', keyValues(labelPairs(input.groupLabels))],
     ['CommonLabels', keyValues(labelPairs(written?.commonLabels ?? commonLabels(alerts.map(({ labels }) => labels))))],
     ['CommonAnnotations', keyValues(labelPairs(written?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations))))],
-    ['RouteLabels', keyValues(labelPairs(told.routeLabels))],
-    ['ExternalURL', told.externalUrl],
+    ['RouteLabels', keyValues(labelPairs(input.routeLabels))],
+    ['ExternalURL', input.externalUrl],
   ])
   return new StructValue(fields, 'template.Data', { pointer: true, jsonNames: dataJson })
 }
@@ -137,10 +137,10 @@ export function listingOnly(data: StructValue, count: number): StructValue {
 }
 
 /** The same data as a plain object for webhooks, which need no template values. */
-export function plainData(told: Told, listedMax = Infinity): Record<string, unknown> {
-  const { alerts } = told
+export function plainData(input: TemplateInput, listedMax = Infinity): Record<string, unknown> {
+  const { alerts } = input
   return {
-    receiver: escapedReceiver(told.receiver),
+    receiver: escapedReceiver(input.receiver),
     status: statusOf(alerts),
     alerts: alerts.slice(0, listedMax).map((alert) => ({
       status: alert.status,
@@ -151,12 +151,12 @@ export function plainData(told: Told, listedMax = Infinity): Record<string, unkn
       generatorURL: alert.generatorUrl,
       fingerprint: alert.fingerprint,
     })),
-    notification_reason: told.reason,
-    groupLabels: labelsToObject(told.groupLabels),
+    notification_reason: input.reason,
+    groupLabels: labelsToObject(input.groupLabels),
     commonLabels: labelsToObject(commonLabels(alerts.map(({ labels }) => labels))),
     commonAnnotations: labelsToObject(commonLabels(alerts.map(({ annotations }) => annotations))),
-    routeLabels: labelsToObject(told.routeLabels),
-    externalURL: told.externalUrl,
+    routeLabels: labelsToObject(input.routeLabels),
+    externalURL: input.externalUrl,
   }
 }
 

@@ -9,7 +9,7 @@ import type { Expansion, ParsedTemplate, Template } from '../../template/expand.
 import { escapeTemplate } from '../../template/html-template.ts'
 import { FunctionError, MapValue, StructValue } from '../../template/value.ts'
 import { templateData } from './data.ts'
-import type { Told } from './data.ts'
+import type { TemplateInput } from './data.ts'
 import { defaultTemplates } from './default-templates.ts'
 import { notificationFunctions } from './functions.ts'
 import type { NotificationEnv } from './functions.ts'
@@ -23,7 +23,10 @@ export interface Templates {
   /** Like `text`, but escaped for an HTML page. */
   html(template: string, data: unknown): Expansion
   /** Labels of a route, which may be templates and call each other. Labels whose templates fail are left out and named in `problems`. */
-  routeLabels(written: Labels, told: Omit<Told, 'routeLabels' | 'reason'>): Readonly<{ labels: Labels; problems: readonly string[] }>
+  routeLabels(
+    written: Labels,
+    input: Omit<TemplateInput, 'routeLabels' | 'reason'>,
+  ): Readonly<{ labels: Labels; problems: readonly string[] }>
 }
 
 export type OpenedTemplates = Readonly<{ kind: 'ok'; templates: Templates } | { kind: 'failed'; path: string; message: string }>
@@ -70,8 +73,8 @@ export function openTemplates(files: readonly TemplateFile[], clock: Clock, loca
   const templates: Templates = {
     text: (template, data) => (template === '' ? { kind: 'ok', text: '' } : run(texts(template), data, labelOf(data))),
     html: (template, data) => (template === '' ? { kind: 'ok', text: '' } : run(pages(template), data, labelOf(data))),
-    routeLabels(written, told) {
-      const data = templateData({ ...told, routeLabels: written, reason: 'unknown' })
+    routeLabels(written, input) {
+      const data = templateData({ ...input, routeLabels: written, reason: 'unknown' })
       return renderRouteLabels(written, (text, routeLabel) => run(texts(text), data, routeLabel))
     },
   }

@@ -5,7 +5,7 @@ import type { NotifiedAlert } from '../../alerting/notification.ts'
 import { openTemplates } from '../../alerting/templates/templates.ts'
 import type { OpenedTemplates } from '../../alerting/templates/templates.ts'
 import { templateData } from '../../alerting/templates/data.ts'
-import type { Told } from '../../alerting/templates/data.ts'
+import type { TemplateInput } from '../../alerting/templates/data.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -38,7 +38,7 @@ export function renderTemplate({ glob, text, type, data }: Rendering, session: S
 }
 
 /** An example for testing templates, with a firing and a resolved alert. */
-export function sampleNotification(nowMs: number): Told {
+export function sampleNotification(nowMs: number): TemplateInput {
   const alert = (
     status: NotifiedAlert['status'],
     minutes: number,

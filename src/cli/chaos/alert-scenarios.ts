@@ -48,13 +48,13 @@ export const alertScenarios: readonly Scenario[] = [
     about: 'the pager refuses every call, and then takes them',
     needs: whole,
     seconds: 30,
-    async run({ installation: { pager }, timeline, tell, wait }) {
+    async run({ installation: { pager }, timeline, report, wait }) {
       const over = timeline.begin('pager', 'refuses calls')
       pager.isFailing = true
       await wait()
       pager.isFailing = false
       over()
-      if (pager.refused === 0) tell('nobody called the pager')
+      if (pager.refused === 0) report('nobody called the pager')
       await until('the pager has heard', heardMsMax, async () => pager.last('h1') === 'firing')
       await sleep(5_000)
     },

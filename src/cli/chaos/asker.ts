@@ -77,6 +77,6 @@ export class Asker {
     const missing = counts.reduce((sum, [name, count]) => sum + Math.max(0, count - (values.get(name) ?? 0)), 0)
     if (isPartial || missing === 0) return
     this.silent++
-    this.#timeline.tell(node.name, `lacks ${missing} samples until ${new Date(timeMs).toISOString()}, and does not say so`)
+    this.#timeline.emit(node.name, `lacks ${missing} samples until ${new Date(timeMs).toISOString()}, and does not say so`)
   }
 }

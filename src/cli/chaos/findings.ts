@@ -35,14 +35,14 @@ export type Figures = {
 export type Limits = Readonly<{ longestGapSeconds: number; doublePages: number; ruleSlotsMissed: number; catchUpSeconds: number }>
 export const usualLimits: Limits = { longestGapSeconds: 12, doublePages: 0, ruleSlotsMissed: 0, catchUpSeconds: 60 }
 
-type Told = (problem: string) => void
+type Report = (problem: string) => void
 
 /** Compares the samples in a node's answers with those that clients wrote. */
 export async function checkSamples(
   node: Readonly<{ name: string; url: string }>,
   clients: readonly Client[],
   range: string,
-  tell: Told,
+  report: Report,
 ): Promise<{ lost: number; wrong: number }> {
   let [lost, wrong] = [0, 0]
   const found = await samples(node.url, `${clientMetric}[${range}]`)
@@ -50,7 +50,7 @@ export async function checkSamples(
     const own = found.filter(({ metric }) => metric['client'] === client.name)
     const missingSeries = seriesOfClient - own.length
     lost += missingSeries * client.acknowledged.length
-    if (missingSeries > 0 && client.acknowledged.length > 0) tell(`${node.name} lacks ${missingSeries} series of client ${client.name}`)
+    if (missingSeries > 0 && client.acknowledged.length > 0) report(`${node.name} lacks ${missingSeries} series of client ${client.name}`)
     for (const { metric, values } of own) {
       const there = new Map(values)
       const missing = client.acknowledged.filter(({ timeMs }) => !there.has(timeMs))
@@ -61,12 +61,12 @@ export async function checkSamples(
       wrong += there.size
       lost += missing.length
       if (missing.length > 0)
-        tell(
+        report(
           `${node.name} lacks ${missing.length} samples of series ${metric['n']} of client ${client.name}; the first is ${missing[0]!.value}, acknowledged at ${clockTime(missing[0]!.ackedMs)}`,
         )
     }
   }
-  if (wrong > 0) tell(`${node.name} answers with ${wrong} samples that nobody wrote`)
+  if (wrong > 0) report(`${node.name} answers with ${wrong} samples that nobody wrote`)
   return { lost, wrong }
 }
 

@@ -93,7 +93,7 @@ export async function chaos(argv: readonly string[]): Promise<number> {
   const results: Result[] = []
   if (options.node.length > 0) {
     const { node: nodes, pid: pids, kill: isKilled = false, seconds = namedSeconds } = options
-    return report([await runNamed({ nodes, pids, isKilled, seconds, told: (line) => console.log(line) })], options)
+    return report([await runNamed({ nodes, pids, isKilled, seconds, onLine: (line) => console.log(line) })], options)
   }
   for (const scenario of scenarios) {
     if (names.length > 0 && !names.includes(scenario.name)) continue
@@ -115,7 +115,7 @@ async function run(scenario: Scenario, options: Options): Promise<Result> {
   const result = await runScenario(scenario, {
     seconds: options.seconds ?? null,
     keep: options.keep === true,
-    told: (line) => console.log(line),
+    onLine: (line) => console.log(line),
   })
   console.log('')
   return result

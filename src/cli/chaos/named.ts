@@ -17,7 +17,7 @@ export type Named = Readonly<{
   /** Whether processes are killed, because something restarts them; otherwise they are paused. */
   isKilled: boolean
   seconds: number
-  told: (line: string) => void
+  onLine: (line: string) => void
 }>
 
 const restMs = 5_000
@@ -36,8 +36,8 @@ export function refusal(pid: number): string {
   return `process ${pid} is neither Promhive nor a nats-server: ${command.join(' ').slice(0, 80)}`
 }
 
-export async function runNamed({ nodes: urls, pids, isKilled, seconds, told }: Named): Promise<Result> {
-  const timeline = new Timeline(told)
+export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }: Named): Promise<Result> {
+  const timeline = new Timeline(onLine)
   const nodes = urls.map((url) => ({ name: new URL(url).host, url: url.replace(/\/$/, ''), isRunning: true }))
   // Names of this run only, because an earlier run may have written to the same hive
   const clients = ['0', '1'].map(

@@ -7,17 +7,17 @@ import { partLimits, whole } from './node-scenarios.ts'
 
 const slowMs = 100
 
-type Split = Readonly<{ seconds?: number; told: string; apart: readonly [string[], string[]]; limits?: Scenario['limits'] }>
+type Split = Readonly<{ seconds?: number; description: string; apart: readonly [string[], string[]]; limits?: Scenario['limits'] }>
 
 /** The programs of one list do not reach those of the other. */
-const split = (name: string, about: string, { seconds = 40, told, apart, limits = {} }: Split): Scenario => ({
+const split = (name: string, about: string, { seconds = 40, description, apart, limits = {} }: Split): Scenario => ({
   name,
   about,
   needs: whole,
   seconds,
   limits,
   async run({ installation: { network }, timeline, wait }) {
-    const over = timeline.begin('network', told)
+    const over = timeline.begin('network', description)
     const mend = network.split(...apart)
     await wait()
     mend()
@@ -52,11 +52,11 @@ export const natsScenarios: readonly Scenario[] = [
   },
   split('node-without-nats', 'a node reaches no nats-server, but all others', {
     seconds: 30,
-    told: 'n1 does not reach NATS',
+    description: 'n1 does not reach NATS',
     apart: [['n1'], ['s1', 's2', 's3']],
   }),
   split('split', 'a node, a nats-server and an Alertmanager are cut off from the other five', {
-    told: 'n3, s3 and a2 are cut off',
+    description: 'n3, s3 and a2 are cut off',
     apart: [
       ['n3', 's3', 'a2'],
       ['n1', 'n2', 's1', 's2', 'a1'],
@@ -66,7 +66,7 @@ export const natsScenarios: readonly Scenario[] = [
     limits: { doublePages: 2, ruleSlotsMissed: 2 },
   }),
   split('nats-split', 'two nodes, a nats-server and an Alertmanager are cut off from the other four', {
-    told: 'n1, n2, s3 and a1 are cut off',
+    description: 'n1, n2, s3 and a1 are cut off',
     apart: [
       ['n1', 'n2', 's3', 'a1'],
       ['n3', 's1', 's2', 'a2'],
@@ -75,7 +75,7 @@ export const natsScenarios: readonly Scenario[] = [
     limits: { ...partLimits, doublePages: 2 },
   }),
   split('nodes-without-nats', 'two nodes reach each other, but neither a nats-server nor the third node', {
-    told: 'n2 and n3 reach only each other',
+    description: 'n2 and n3 reach only each other',
     apart: [
       ['n2', 'n3'],
       ['n1', 's1', 's2', 's3', 'a1', 'a2'],

@@ -126,11 +126,11 @@ export const nodeScenarios: readonly Scenario[] = [
     about: 'a node is stopped, a bit is turned in every file of its samples, and it is started again',
     needs: whole,
     seconds: 5,
-    async run({ installation, timeline, tell, wait }) {
+    async run({ installation, timeline, report, wait }) {
       const [node] = installation.nodes
       await node!.stop()
       const damaged = flipBits(installation.dataDirectory(node!), (path) => !/\.json$|epoch$|lock$/.test(path))
-      if (damaged.length === 0) tell('there was no file to damage')
+      if (damaged.length === 0) report('there was no file to damage')
       timeline.note(node!.name, `damaged: ${damaged.join(', ')}`)
       await wait()
       await node!.start()

@@ -43,14 +43,14 @@ export type Stage = Readonly<{
   clients: readonly Client[]
   /** Waits for the duration of the faults. */
   wait: () => Promise<void>
-  tell: (problem: string) => void
+  report: (problem: string) => void
 }>
 
 const warmUpMsMax = 180_000
 /** Time until an Alertmanager knows of the other one's notifications. */
 const passedOnMs = 1_000
 /** A host that works again before this time may not have caused a notification. */
-const toldMsMax = 15_000
+const notifiedMsMax = 15_000
 /** Fails before the faults, and for good. Its notification must not be repeated. */
 const downBefore = 'h0'
 /** Fails during the faults. */
@@ -58,12 +58,12 @@ const downMeanwhile = 'h1'
 
 export async function runScenario(
   scenario: Scenario,
-  options: Readonly<{ seconds: number | null; keep: boolean; told: (line: string) => void }>,
+  options: Readonly<{ seconds: number | null; keep: boolean; onLine: (line: string) => void }>,
 ): Promise<Result> {
   const { name, about, needs, limits, run } = scenario
-  const timeline = new Timeline(options.told)
+  const timeline = new Timeline(options.onLine)
   const broken: string[] = []
-  const tell = (problem: string): void => void broken.push(problem)
+  const report = (problem: string): void => void broken.push(problem)
   let figures: Figures | null = null
   let installation: Installation | null = null
   let clients: Client[] = []
@@ -80,7 +80,7 @@ export async function runScenario(
     started()
     const sinceMs = Date.now()
     asker = new Asker(nodes, clients, timeline)
-    const stage: Stage = { installation, timeline, clients, tell, wait: () => sleep((options.seconds ?? scenario.seconds) * 1000) }
+    const stage: Stage = { installation, timeline, clients, report, wait: () => sleep((options.seconds ?? scenario.seconds) * 1000) }
     hosts.down.add(downMeanwhile)
     await run(stage)
     hosts.down.delete(downMeanwhile)
@@ -92,10 +92,10 @@ export async function runScenario(
     await Promise.all(clients.map((client) => client.stop()))
     const expected = new Map<string, 'firing' | 'resolved'>()
     if (needs.alertmanagers > 0) expected.set(downBefore, 'firing')
-    if (needs.alertmanagers > 0 && downMs > toldMsMax) expected.set(downMeanwhile, 'resolved')
+    if (needs.alertmanagers > 0 && downMs > notifiedMsMax) expected.set(downMeanwhile, 'resolved')
     const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
     const checked = []
-    for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, tell))
+    for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, report))
     const slots = await checkSlots(nodes[0]!.url, range, sinceMs, timeline)
     // nothing comes between this wait and the count: a page that is late may be followed by one that corrects it
     for (let waitedMs = 0; waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0; waitedMs += askEveryMs)
@@ -112,9 +112,9 @@ export async function runScenario(
       catchUpSeconds,
     }
     for (const problem of judge(figures, { ...usualLimits, ...limits }).toReversed()) broken.unshift(problem)
-    for (const { refusals, name: client } of clients) for (const refusal of refusals) tell(`client ${client} was refused: ${refusal}`)
+    for (const { refusals, name: client } of clients) for (const refusal of refusals) report(`client ${client} was refused: ${refusal}`)
   } catch (thrown) {
-    tell(`the scenario could not go on: ${messageOf(thrown)}`)
+    report(`the scenario could not go on: ${messageOf(thrown)}`)
   }
   for (const client of clients) void client.stop()
   await asker?.stop()

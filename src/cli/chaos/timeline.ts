@@ -6,21 +6,21 @@ export type Happening = { readonly lane: string; readonly text: string; readonly
 export class Timeline {
   readonly startMs = Date.now()
   readonly happenings: Happening[] = []
-  readonly #told: (line: string) => void
+  readonly #onLine: (line: string) => void
 
-  constructor(told: (line: string) => void = () => {}) {
-    this.#told = told
+  constructor(onLine: (line: string) => void = () => {}) {
+    this.#onLine = onLine
   }
 
   /** Begins an event that lasts. @returns a function that ends it. */
   begin(lane: string, text: string): () => void {
     const happening: Happening = { lane, text, atMs: Date.now(), untilMs: null }
     this.happenings.push(happening)
-    this.#told(`${this.#seconds()}  ${lane} ${text}`)
+    this.#onLine(`${this.#seconds()}  ${lane} ${text}`)
     return () => {
       if (happening.untilMs !== null) return
       happening.untilMs = Date.now()
-      this.#told(`${this.#seconds()}  ${lane} ${text}: over`)
+      this.#onLine(`${this.#seconds()}  ${lane} ${text}: over`)
     }
   }
 
@@ -30,9 +30,9 @@ export class Timeline {
   }
 
   /** Records something that should not happen. */
-  tell(lane: string, text: string): void {
+  emit(lane: string, text: string): void {
     this.note(lane, text)
-    this.#told(`${this.#seconds()}  ${lane} ${text}`)
+    this.#onLine(`${this.#seconds()}  ${lane} ${text}`)
   }
 
   #seconds(): string {

@@ -94,12 +94,12 @@ class Hive {
   async order(what: 'drain' | 'restore' | 'rebalance', node: string, wait: boolean): Promise<ExitCode> {
     const parameters: [string, string][] = what === 'rebalance' ? [] : [['node', node]]
     let status = (await this.#client.request('POST', `/api/v1/cluster/${what}`, parameters)).data as ClusterStatus
-    let told = ''
+    let printed = ''
     while (wait && !status.settled) {
       const line = status.underWay.join(', ')
-      if (line !== told) this.#io.print(line)
+      if (line !== printed) this.#io.print(line)
       this.#io.flush()
-      told = line
+      printed = line
       await sleep(askAgainMs)
       status = await this.#status()
     }
@@ -109,7 +109,7 @@ class Hive {
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */
   async scrape(scrapePool: string, scrapeUrl: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#tell<TargetsData>('targets/scrape', { scrapePool, scrapeUrl })
+    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', { scrapePool, scrapeUrl })
     for (const { scrapeUrl: url, health, lastScrapeDuration, lastError } of activeTargets)
       this.#io.print(`${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${lastError === '' ? '' : `: ${lastError}`}`)
     return activeTargets.every(({ health }) => health === 'up') ? exitCodes.success : exitCodes.failure
@@ -117,7 +117,7 @@ class Hive {
 
   /** Evaluates a rule group now. Fails if a rule fails. */
   async evaluate(group: string, file: string): Promise<ExitCode> {
-    const { groups } = await this.#tell<RulesData>('rules/evaluate', { group, file })
+    const { groups } = await this.#post<RulesData>('rules/evaluate', { group, file })
     const rules = groups.flatMap(({ rules: some }) => some)
     for (const rule of rules) {
       const alerts = rule.type === 'alerting' ? (rule.alerts ?? []) : []
@@ -129,18 +129,18 @@ class Hive {
   }
 
   async pauseTargets(scrapePool: string, scrapeUrl: string, duration: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#tell<TargetsData>('targets/pause', { scrapePool, scrapeUrl, duration })
+    const { activeTargets } = await this.#post<TargetsData>('targets/pause', { scrapePool, scrapeUrl, duration })
     for (const { scrapeUrl: url, pausedUntil } of activeTargets) this.#io.print(`${url}: ${pauseText(pausedUntil)}`)
     return exitCodes.success
   }
 
   async pauseGroup(group: string, file: string, duration: string): Promise<ExitCode> {
-    const { groups } = await this.#tell<RulesData>('rules/pause', { group, file, duration })
+    const { groups } = await this.#post<RulesData>('rules/pause', { group, file, duration })
     for (const { name, pausedUntil } of groups) this.#io.print(`${name}: ${pauseText(pausedUntil)}`)
     return exitCodes.success
   }
 
-  async #tell<T>(path: string, parameters: Readonly<Record<string, string>>): Promise<T> {
+  async #post<T>(path: string, parameters: Readonly<Record<string, string>>): Promise<T> {
     return (await this.#client.request('POST', `/api/promhive/${path}`, Object.entries(parameters))).data as T
   }
 

@@ -22,7 +22,7 @@ import { Decisions } from '../../alerting/notifying/decisions.ts'
 import { mutingIntervals, silencesOf } from '../../alerting/notifying/look.ts'
 import type { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
 import { Pipeline, type PipelineOptions } from '../../alerting/notifying/pipeline.ts'
-import { notifiedAlert } from '../../alerting/notifying/teller.ts'
+import { notifiedAlert } from '../../alerting/notifying/integration-notifier.ts'
 import type { Receiver } from '../../alerting/notification.ts'
 import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
 import { Route } from '../../alerting/routing/route.ts'
@@ -142,8 +142,8 @@ export class Alertmanager {
     for (const warning of config.warnings) logger.warn({}, warning)
     for (const { key, parent, repeatIntervalMs } of tree.all()) {
       if (repeatIntervalMs <= log.retentionMs || repeatIntervalMs === parent?.repeatIntervalMs) continue
-      const told = { route: key, repeatInterval: printGoDuration(repeatIntervalMs), retention: printGoDuration(log.retentionMs) }
-      logger.warn(told, 'repeat_interval exceeds --data.retention: notifications repeat after the retention already')
+      const logFields = { route: key, repeatInterval: printGoDuration(repeatIntervalMs), retention: printGoDuration(log.retentionMs) }
+      logger.warn(logFields, 'repeat_interval exceeds --data.retention: notifications repeat after the retention already')
     }
 
     const inhibitor = new Inhibitor(config.inhibitRules)

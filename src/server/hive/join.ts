@@ -15,7 +15,7 @@ import type { Bus, SentName, SharedLog, VersionedValue } from '../../../cluster/
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { clusterMetrics } from './cluster-backend.ts'
-import { checkIsOnly, tellIsHere } from './one-process.ts'
+import { checkIsOnly, announcePresence } from './one-process.ts'
 
 export type JoinOptions = Readonly<{
   flags: ServeFlags
@@ -97,7 +97,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       const asked = isEarly ? checkIsOnly(nats.bus, identity, dataDirectory) : Promise.resolve()
       void asked
         .catch((thrown: unknown) => logger.error({}, `${messageOf(thrown)}. End this process`))
-        .then(() => tellIsHere(nats.bus, identity, () => addressOf(options, port, nats)))
+        .then(() => announcePresence(nats.bus, identity, () => addressOf(options, port, nats)))
     })
     logger.info({ hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length }, 'Member of a hive')
     return {

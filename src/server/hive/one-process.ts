@@ -24,6 +24,6 @@ export async function checkIsOnly(bus: Bus, identity: Identity, directory: strin
 }
 
 /** Answers other processes that start as the same node. @returns a function that ends this. */
-export function tellIsHere(bus: Bus, identity: Identity, address: () => string): () => void {
+export function announcePresence(bus: Bus, identity: Identity, address: () => string): () => void {
   return bus.subscribe(subjectOf(identity), (_, reply) => reply.send({ body: address() }))
 }

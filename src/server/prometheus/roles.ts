@@ -104,11 +104,11 @@ export class Roles {
     const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
-      control.tell(discoveredTargets, { job, groups }),
+      control.notify(discoveredTargets, { job, groups }),
     )
     hive?.membership.unseenBy?.(() => this.#scrapeDiscovery.unseen())
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>
-      control.tell(discoveredAlertmanagers, { entry, groups }),
+      control.notify(discoveredAlertmanagers, { entry, groups }),
     )
     this.#answer()
   }

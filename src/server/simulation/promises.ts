@@ -20,7 +20,7 @@ const startMs = 15_000
 const takeoverMs = 12_000
 
 /** Time until a notification: a scrape finds the failure, two evaluations see it, the group waits, and the second Alertmanager waits for the first. */
-const toldMs = 45_000
+const notifiedMs = 45_000
 /** An Alertmanager keeps an alert this long without news: four times the resend delay. */
 const validMs = 40_000
 
@@ -55,7 +55,7 @@ const underWayMs = 4_000
 const pagingKinds: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other', 'the pager fails']
 
 const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], samplesMax: 1e9 }
-type Told = (promise: string, atMs?: number) => void
+type Report = (promise: string, atMs?: number) => void
 
 export async function judge(
   world: HiveWorld,
@@ -65,15 +65,15 @@ export async function judge(
   bulk: BulkClient | null = null,
 ): Promise<Broken[]> {
   const problems: Broken[] = []
-  const tell: Told = (promise, atMs) => void problems.push({ promise, atMs: atMs ?? null })
+  const report: Report = (promise, atMs) => void problems.push({ promise, atMs: atMs ?? null })
   for (const line of world.log)
-    if (/BUG|Actor failed/.test(line)) tell(`a node reports a bug: ${line.trim()}`, Number.parseFloat(line) * 1000)
-  for (const name of world.names) if (world.node(name) === null) tell(`node ${name} does not serve`)
+    if (/BUG|Actor failed/.test(line)) report(`a node reports a bug: ${line.trim()}`, Number.parseFloat(line) * 1000)
+  for (const name of world.names) if (world.node(name) === null) report(`node ${name} does not serve`)
   const { nodes } = world
   if (nodes.length === 0) return problems
-  judgeTable(nodes, tell)
+  judgeTable(nodes, report)
   for (const { name, member } of nodes)
-    if (member.recordsSpooled > 0) tell(`${member.recordsSpooled} records still wait on the disk of ${name}`)
+    if (member.recordsSpooled > 0) report(`${member.recordsSpooled} records still wait on the disk of ${name}`)
   const endMs = world.clock.nowMs() - settledMs
   const answers: string[] = []
   let series: readonly SeriesColumns[] = []
@@ -82,71 +82,71 @@ export async function judge(
       series = (await world.run(node.storage.holders.askAll(operations.samples, { ...everything, startMs: 0, endMs }))).flat()
       answers.push(printed(series))
     } catch (thrown) {
-      tell(`${node.name} does not answer: ${messageOf(thrown)}`)
+      report(`${node.name} does not answer: ${messageOf(thrown)}`)
     }
   }
   answers.forEach((answer, i) => {
-    if (answer !== answers[0]) tell(`${nodes[i]!.name} answers otherwise than ${nodes[0]!.name}: ${firstDifference(answers[0]!, answer)}`)
+    if (answer !== answers[0]) report(`${nodes[i]!.name} answers otherwise than ${nodes[0]!.name}: ${firstDifference(answers[0]!, answer)}`)
   })
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
-  judgeSeries(series, tell)
-  judgeClients(series, workload, endMs, tell)
+  judgeSeries(series, report)
+  judgeClients(series, workload, endMs, report)
   bulk?.checkStored(series, endMs)
-  judgeScrapes(series, workload, plan, { wallMs, endMs }, tell)
-  judgeRules(series, world.log, plan, { wallMs, endMs }, tell)
-  judgePages(workload, plan, tell)
-  if (receiver !== null) judgeReceiver(series, receiver, wallMs, tell)
-  await judgeReplicas(world, nodes, endMs, tell)
-  if (workload.reads === 0) tell('nobody could read')
-  await judgeLateEnds(world, workload, plan, tell)
+  judgeScrapes(series, workload, plan, { wallMs, endMs }, report)
+  judgeRules(series, world.log, plan, { wallMs, endMs }, report)
+  judgePages(workload, plan, report)
+  if (receiver !== null) judgeReceiver(series, receiver, wallMs, report)
+  await judgeReplicas(world, nodes, endMs, report)
+  if (workload.reads === 0) report('nobody could read')
+  await judgeLateEnds(world, workload, plan, report)
   return problems
 }
 
-function judgeTable(nodes: readonly HiveNode[], tell: Told): void {
+function judgeTable(nodes: readonly HiveNode[], report: Report): void {
   const tables = nodes.map(({ membership }) => membership.table)
   for (const [i, table] of tables.entries()) {
-    if (table.revision !== tables[0]!.revision) tell(`${nodes[i]!.name} has another table than ${nodes[0]!.name}`)
+    if (table.revision !== tables[0]!.revision) report(`${nodes[i]!.name} has another table than ${nodes[0]!.name}`)
   }
   const { rows, copies: replicas, nodes: known } = tables[0]!
   const members = known.filter(({ state }) => state === 'member').length
   for (const [shard, { ready, learning }] of rows.entries()) {
     if (ready.length !== Math.min(replicas, members) || learning.length > 0)
-      tell(`shard ${shard} has copies on ${ready.join() || 'no node'}, and is being copied to ${learning.join() || 'none'}`)
+      report(`shard ${shard} has copies on ${ready.join() || 'no node'}, and is being copied to ${learning.join() || 'none'}`)
   }
 }
 
 const nameOf = ({ labels }: SeriesColumns): string => labelValue(labels, '__name__')
 
-function judgeSeries(series: readonly SeriesColumns[], tell: Told): void {
+function judgeSeries(series: readonly SeriesColumns[], report: Report): void {
   const seen = new Set<string>()
   for (const { labels, times } of series) {
     const key = labels.join()
-    if (seen.has(key)) tell(`${key} is there twice`)
+    if (seen.has(key)) report(`${key} is there twice`)
     seen.add(key)
     const back = times.findIndex((timeMs, i) => i > 0 && timeMs <= times[i - 1]!)
-    if (back > 0) tell(`${key} has ${times[back]} behind ${times[back - 1]}`)
+    if (back > 0) report(`${key} has ${times[back]} behind ${times[back - 1]}`)
   }
 }
 
-function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, tell: Told): void {
+function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, report: Report): void {
   for (const client of clients) {
     const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
     const stored = new Map(Array.from(found?.times ?? [], (timeMs, i) => [timeMs, found!.values[i]!]))
     const samples = workload.written.get(client)!.filter(({ timeMs }) => timeMs <= endMs)
     const lost = samples.filter(({ timeMs, ackedMs }) => ackedMs < Infinity && !stored.has(timeMs))
     if (lost.length > 0)
-      tell(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
+      report(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
     for (const { timeMs, value } of samples) {
-      if (stored.has(timeMs) && stored.get(timeMs) !== value) tell(`sample ${value} of client ${client} reads as ${stored.get(timeMs)}`)
+      if (stored.has(timeMs) && stored.get(timeMs) !== value) report(`sample ${value} of client ${client} reads as ${stored.get(timeMs)}`)
       stored.delete(timeMs)
     }
-    if (stored.size > 0) tell(`client ${client} never wrote ${[...stored.values()].join()}`)
+    if (stored.size > 0) report(`client ${client} never wrote ${[...stored.values()].join()}`)
   }
 }
 
 type Span = Readonly<{ wallMs: number; endMs: number }>
 
-function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan: HivePlan, { wallMs, endMs }: Span, tell: Told): void {
+function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan: HivePlan, { wallMs, endMs }: Span, report: Report): void {
   const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
   // A move waits for nodes that are down, so that it may end after the other faults
   const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
@@ -155,14 +155,14 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
       series.find((one) => nameOf(one) === name && labelValue(one.labels, 'instance') === `${host}:80`)
     const up = ofHost('up')
     if (up === undefined) {
-      tell(`${host} was never scraped`)
+      report(`${host} was never scraped`)
       continue
     }
     const times = [wallMs + startMs, ...[...up.times].filter((timeMs) => timeMs > wallMs + startMs), endMs]
     for (let i = 1; i < times.length; i++) {
       const [fromMs, toMs] = [times[i - 1]! - wallMs, times[i]! - wallMs]
       if (toMs > scrapedUntilMs(plan, fromMs) + clockStepMs)
-        tell(
+        report(
           `${host} was not scraped between ${(times[i - 1]! - wallMs) / 1000} and ${(times[i]! - wallMs) / 1000}`,
           times[i - 1]! - wallMs,
         )
@@ -172,15 +172,15 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
       const atMs = marks.times[i]!
       const isDown = workload.isDown(host, atMs - wallMs - intervalMs) || workload.isDown(host, atMs - wallMs + intervalMs)
       if (isStale(value)) {
-        if (!isDown && plan.faults.length === 0) tell(`${host} ends at ${(atMs - wallMs) / 1000}, and is there`, atMs - wallMs)
+        if (!isDown && plan.faults.length === 0) report(`${host} ends at ${(atMs - wallMs) / 1000}, and is there`, atMs - wallMs)
       } else if (Math.abs(value - atMs) > intervalMs + timeoutMs + clockStepMs)
-        tell(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
+        report(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
     })
     // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the same slot
     const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
     const twice = late.filter(({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2)
     if (late.length === 0 || twice.length > 1)
-      tell(`${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`)
+      report(`${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`)
   }
 }
 
@@ -254,7 +254,13 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
  * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed, and slots near a logged failure of
  * the same rule: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
  */
-function judgeRules(series: readonly SeriesColumns[], log: readonly string[], plan: HivePlan, { wallMs, endMs }: Span, tell: Told): void {
+function judgeRules(
+  series: readonly SeriesColumns[],
+  log: readonly string[],
+  plan: HivePlan,
+  { wallMs, endMs }: Span,
+  report: Report,
+): void {
   const failures = log.flatMap((line) => {
     const [, rule, seconds] = /Evaluating rule failed \{"name":"(.*?)","time":([\d.]+)/.exec(line) ?? []
     return rule === undefined ? [] : [{ rule, timeMs: Number(seconds) * 1000 }]
@@ -263,7 +269,7 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
     const found = series.find((one) => nameOf(one) === name)
     const times = [...(found?.times ?? [])].filter((timeMs) => timeMs > wallMs + startMs)
     const last = times.at(-1) ?? 0
-    if (last < endMs - evaluationMs) tell(`rule ${name} was evaluated last at ${(last - wallMs) / 1000}`, last - wallMs)
+    if (last < endMs - evaluationMs) report(`rule ${name} was evaluated last at ${(last - wallMs) / 1000}`, last - wallMs)
     const isFailedNear = (slotMs: number): boolean =>
       failures.some(({ rule, timeMs }) => Math.abs(timeMs - wallMs - slotMs) < (rule === name ? waitingMs : 0) + evaluationMs / 2)
     const missing: number[] = []
@@ -277,12 +283,12 @@ function judgeRules(series: readonly SeriesColumns[], log: readonly string[], pl
         )
           missing.push(slotMs / 1000)
       }
-    if (missing.length > 0) tell(`rule ${name} lacks its slots at ${missing.join()}`, missing[0]! * 1000)
+    if (missing.length > 0) report(`rule ${name} lacks its slots at ${missing.join()}`, missing[0]! * 1000)
   }
 }
 
 /** Checks that, whatever has delayed it, the end of an alert is reported at the latest when the Alertmanagers time out the alert. */
-async function judgeLateEnds(world: HiveWorld, { calls }: Workload, { outages, endMs }: HivePlan, tell: Told): Promise<void> {
+async function judgeLateEnds(world: HiveWorld, { calls }: Workload, { outages, endMs }: HivePlan, report: Report): Promise<void> {
   const untold = (): Outage[] =>
     outages.filter(
       ({ host, toMs }) => toMs <= endMs && calls.findLast(({ instance, isSure }) => isSure && instance === host)?.status === 'firing',
@@ -290,16 +296,16 @@ async function judgeLateEnds(world: HiveWorld, { calls }: Workload, { outages, e
   if (untold().length === 0) return
   await world.clock.advance(validMs + 2 * evaluationMs)
   for (const { host, toMs } of untold())
-    tell(`${host} is back since ${toMs / 1000}, and the pager was not told of it until ${world.clock.monotonicMs() / 1000}`)
+    report(`${host} is back since ${toMs / 1000}, and the pager was not told of it until ${world.clock.monotonicMs() / 1000}`)
 }
 
 /** Checks that people are notified of lasting alerts and of their end; soon, and once, if no fault prevents this. */
-function judgePages({ calls }: Workload, plan: HivePlan, tell: Told): void {
+function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
   const { outages, faults, endMs } = plan
   for (const { host, fromMs, toMs } of outages) {
     const own = calls.filter(({ instance }) => instance === host)
     const last = own.filter(({ isSure }) => isSure).at(-1)?.status ?? 'nothing'
-    if (toMs > endMs && last !== 'firing') tell(`${host} is down since ${fromMs / 1000}, and the pager was last told: ${last}`, fromMs)
+    if (toMs > endMs && last !== 'firing') report(`${host} is down since ${fromMs / 1000}, and the pager was last told: ${last}`, fromMs)
     // If another node takes over the rule at this moment, Alertmanagers wait until the last report has expired
     const isLate =
       (toMs + validMs + takeoverMs > endMs && disturbances(plan, toMs - takeoverMs, toMs + takeoverMs) > 0) ||
@@ -311,26 +317,26 @@ function judgePages({ calls }: Workload, plan: HivePlan, tell: Told): void {
           atMs + forMs + takeoverMs + 2 * evaluationMs + validMs > endMs,
       )
     // The pager is told of the end only if it has confirmed the beginning
-    if (toMs <= endMs && !isLate && last === 'firing') tell(`${host} is back since ${toMs / 1000}, and the pager was last told: ${last}`)
+    if (toMs <= endMs && !isLate && last === 'firing') report(`${host} is back since ${toMs / 1000}, and the pager was last told: ${last}`)
     // While NATS is down, alerts work, so this is not in the way
     const inTheWay = faults.filter(
-      ({ kind, atMs, forMs }) => kind !== 'NATS is away' && atMs < fromMs + toldMs && atMs + forMs + takeoverMs > fromMs,
+      ({ kind, atMs, forMs }) => kind !== 'NATS is away' && atMs < fromMs + notifiedMs && atMs + forMs + takeoverMs > fromMs,
     )
     const firstMs = own.find(({ status }) => status === 'firing')?.atMs ?? Infinity
-    if (inTheWay.length === 0 && toMs > fromMs + toldMs && firstMs > fromMs + toldMs)
-      tell(
+    if (inTheWay.length === 0 && toMs > fromMs + notifiedMs && firstMs > fromMs + notifiedMs)
+      report(
         `${host} is down since ${fromMs / 1000}, and the pager was told ${firstMs < Infinity ? `at ${firstMs / 1000}` : 'nothing'}`,
         fromMs,
       )
     if (faults.length > 0) continue
-    const told = own.map(({ status }) => status).join()
+    const statuses = own.map(({ status }) => status).join()
     const wanted = toMs > endMs ? 'firing' : 'firing,resolved'
-    if (told !== wanted) tell(`the pager was told of ${host}: ${told || 'nothing'}; it should have been ${wanted}`)
+    if (statuses !== wanted) report(`the pager was told of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)
   }
 }
 
 /** Checks that all stored samples were sent once. */
-function judgeReceiver(series: readonly SeriesColumns[], { times: taken, mixed }: Receiver, wallMs: number, tell: Told): void {
+function judgeReceiver(series: readonly SeriesColumns[], { times: taken, mixed }: Receiver, wallMs: number, report: Report): void {
   let isLacking = false
   for (const { labels, times, histograms } of series) {
     // Native histograms are not sent by default
@@ -339,21 +345,21 @@ function judgeReceiver(series: readonly SeriesColumns[], { times: taken, mixed }
     const missing = [...times].filter((timeMs) => known?.has(timeMs) !== true)
     if (missing.length === 0) continue
     isLacking = true
-    tell(`the receiver lacks ${missing.length} of ${times.length} samples of ${labels.join()}, the first of ${(missing[0]! - wallMs) / 1000}`, missing[0]! - wallMs) // prettier-ignore
+    report(`the receiver lacks ${missing.length} of ${times.length} samples of ${labels.join()}, the first of ${(missing[0]! - wallMs) / 1000}`, missing[0]! - wallMs) // prettier-ignore
   }
   // If a request was refused, its parts may have been sent later
-  if (isLacking) for (const request of mixed) tell(`the receiver refused: ${request}`)
+  if (isLacking) for (const request of mixed) report(`the receiver refused: ${request}`)
 }
 
 /** Checks that all replicas of a shard are the same, including those that do not answer queries. */
-async function judgeReplicas(world: HiveWorld, nodes: readonly HiveNode[], endMs: number, tell: Told): Promise<void> {
+async function judgeReplicas(world: HiveWorld, nodes: readonly HiveNode[], endMs: number, report: Report): Promise<void> {
   for (const [shard, { ready }] of nodes[0]!.membership.table.rows.entries()) {
     const held: string[] = []
     for (const { name, membership, storage } of nodes) {
       if (!ready.includes(membership.number)) continue
       const answers = await world.run(storage.workers.askAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }))
       held.push(printed(answers.flat()))
-      if (held.at(-1) !== held[0]) tell(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
+      if (held.at(-1) !== held[0]) report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
     }
   }
 }

@@ -31,7 +31,7 @@ const afterEndMs = [500, 1_500, 2_500, 4_000, 8_000, 11_500, 13_000]
 /** Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`, and the nodes of a hive write their scrapes every two seconds. */
 const seenMs = intervalMs + 2_000
 /** If an end is reported later than this, it is judged as if it had been reported at this time. */
-const toldLateMsMax = 20_000
+const notifiedLateMsMax = 20_000
 const retryMs = 500
 const writeTimeoutMs = 10_000
 const readDelayMs = 10_000
@@ -86,7 +86,7 @@ export class Workload {
     return this.#outages.some((outage) => outage.host === host && outage.fromMs <= atMs && atMs < outage.toMs)
   }
 
-  #tell(promise: string): void {
+  #report(promise: string): void {
     this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
   }
 
@@ -108,7 +108,7 @@ export class Workload {
       const instance = labels['instance']!.replace(/:80$/, '')
       this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
       // The end of an outage may be reported when the next one has just begun. In this case the rule has seen a sample from the time in between
-      const endedMs = atMs - Math.min(toldLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
+      const endedMs = atMs - Math.min(notifiedLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
       // An alert from before this outage may also expire, until the rule has had the time to fire again
       const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs
       const beforeMs = seenMs + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
@@ -161,7 +161,7 @@ export class Workload {
         if (sample.isTooOld) return true
         // A node that stood still may find out much later that another node has accepted the sample
         if (appended !== 1 && sample.ackedMs === Infinity)
-          this.#tell(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
+          this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
         // Its refusal does not make the sample readable: the other node may still keep it on its disk
         if (appended === 1 && !pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
@@ -210,11 +210,11 @@ export class Workload {
         values[labels.findIndex((one) => labelValue(one, 'client') === client)] ?? -1
       const count = Math.max(0, valueIn(counts))
       if (count < within(readable) || count > within(samples))
-        this.#tell(`${node.name} counts ${count} samples of client ${client} where ${within(readable)} can be read and ${within(samples)} were written`) // prettier-ignore
+        this.#report(`${node.name} counts ${count} samples of client ${client} where ${within(readable)} can be read and ${within(samples)} were written`) // prettier-ignore
       const last = valueIn(lasts)
       const least = owedBy(lasts).at(-1)?.value ?? -1
       if (last < least || last >= samples.length)
-        this.#tell(`${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`) // prettier-ignore
+        this.#report(`${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`) // prettier-ignore
     }
   }
 }

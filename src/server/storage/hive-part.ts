@@ -28,7 +28,7 @@ export interface HivePart extends OtherReplicas {
   /** Whether this node is the leader of a shard, which triggers work that must be done once. */
   isLeader(shard: number): boolean
   /** The time from which all nodes have enough disk space for blocks. */
-  readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'tell'>
+  readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'publish'>
   /** Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series. @param hasEnded whether the last run ended cleanly. */
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders
   /** Starts remote write of the hive's samples, which the nodes share. */

@@ -133,7 +133,7 @@ export class Maintenance {
     const wanted = planRetention(blocks, { retentionMs: hasJumped ? 0 : retentionMs, nowMs, maxBytes, headBytes, roomFromMs })
     const { shipping } = this
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, blocks, uploadedUntilMs ?? -Infinity, shipping.noticeMs)
-    hive?.horizon.tell(this.#sizeLimit, plan.roomFromMs)
+    hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
     if (plan.beyondTime.length > 0 || plan.beyondSize.length > 0) await workers.askAll(operations.dropBlocks, plan)
     return new Set([...plan.beyondTime, ...plan.beyondSize])
   }

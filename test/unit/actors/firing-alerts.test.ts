@@ -30,7 +30,7 @@ async function hive() {
       selectLast: async () => ({ ...nothing, lacks: ['partial response'] }),
       appender: new RecordingAppender(),
       notify: (_, alerts) => world.sent.push(...alerts),
-      tell: (_, name, alerts) => firing.tell(name, alerts),
+      onAlertsSent: (_, name, alerts) => firing.publish(name, alerts),
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
       logger: silentLogger,
@@ -102,7 +102,7 @@ it('divides many alerts into messages that NATS accepts', () => {
   const messages = []
   const firing = new FiringAlerts({ subscribe: () => () => {}, publish: (_, { body }) => messages.push(body) }, clock)
   const annotations = ['summary', '€'.repeat(2_000)]
-  firing.tell(
+  firing.publish(
     'r',
     Array.from({ length: 1_000 }, (_, i) => ({ state: 'firing', labels: ['i', `${i}`], annotations, validUntilMs: 2e12 })),
   )

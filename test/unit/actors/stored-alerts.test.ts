@@ -43,7 +43,7 @@ function hive() {
 
 it('writes nothing while no alert fires', async () => {
   const { clock, world, start } = hive()
-  ;(await start(1)).tell('r', [alert('a', 'inactive')])
+  ;(await start(1)).publish('r', [alert('a', 'inactive')])
   await clock.advance(60_000)
   expect(world.writes).toBe(0)
 })
@@ -51,10 +51,10 @@ it('writes nothing while no alert fires', async () => {
 it('a node that returns learns which alerts fire, also if the servers had no room at first', async () => {
   const { clock, world, start } = hive()
   const first = await start(1)
-  first.tell('r', [alert('a'), alert('b')])
+  first.publish('r', [alert('a'), alert('b')])
   await clock.advance(2_000)
   world.isFull = true
-  first.tell('r', [alert('a', 'inactive'), alert('c')])
+  first.publish('r', [alert('a', 'inactive'), alert('c')])
   await clock.advance(2_000)
   world.isFull = false
   await clock.advance(60_000)
@@ -64,9 +64,9 @@ it('a node that returns learns which alerts fire, also if the servers had no roo
 
 it('the next node writes when the first one is down, and removes an alert that has ended', async () => {
   const { clock, world, start } = hive()
-  ;(await start(1)).tell('r', [alert('a')])
+  ;(await start(1)).publish('r', [alert('a')])
   await clock.advance(2_000)
-  ;(await start(2)).tell('r', [alert('a', 'inactive')])
+  ;(await start(2)).publish('r', [alert('a', 'inactive')])
   await clock.advance(2_000)
   expect(world.writes).toBe(1)
   world.away.add(1)
@@ -77,17 +77,17 @@ it('the next node writes when the first one is down, and removes an alert that h
 it('stores no more than NATS accepts, does so less often, and prefers rules with few alerts', async () => {
   const { clock, world, start } = hive()
   const first = await start(1)
-  first.tell(
+  first.publish(
     'flood',
     Array.from({ length: 1_000 }, (_, i) => alert(`${i}`, 'firing', ['summary', '€'.repeat(2_000)])),
   )
-  first.tell('r', [alert('a')])
+  first.publish('r', [alert('a')])
   await clock.advance(2_000)
   expect(world.stored.value.length).toBeLessThan(1e6)
   const second = await start(2)
   expect(namesOf(second.of('r'))).toEqual(['a'])
   expect(second.of('flood').length).toBeGreaterThan(100)
-  first.tell('r', [alert('b')])
+  first.publish('r', [alert('b')])
   await clock.advance(5_000)
   expect(world.writes).toBe(1)
   await clock.advance(5_000)

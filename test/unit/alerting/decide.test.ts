@@ -6,7 +6,7 @@ const atMs = 1_000_000
 /** Alerts by number: positive ones fire, negative ones have ended. */
 const look = (alerts, ms = atMs) => ({
   atMs: ms,
-  told: alerts.map((alert) => ({ identity: { hash: BigInt(Math.abs(alert)) }, endsAt: { ms: alert > 0 ? ms + 1 : ms - 1 } })),
+  notifiable: alerts.map((alert) => ({ identity: { hash: BigInt(Math.abs(alert)) }, endsAt: { ms: alert > 0 ? ms + 1 : ms - 1 } })),
 })
 const log = (alerts, sentAtMs = 0) => ({
   firing: BigUint64Array.from(alerts.filter((alert) => alert > 0).map(BigInt)),

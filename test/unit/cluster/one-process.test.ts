@@ -5,14 +5,14 @@ import { expect, it } from 'vitest'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { checkIsOnly, tellIsHere } from '../../../src/server/hive/one-process.ts'
+import { checkIsOnly, announcePresence } from '../../../src/server/hive/one-process.ts'
 import { checkIsAlone, checkPartsRun, settingsOf } from '../../../src/server/prometheus/settings.ts'
 
 it('a second process does not become the node that another one is', async () => {
   const bus = embeddedBus(nodeClock(), () => {})
   const identity = { hive: 'abc', called: 'promhive', number: 2 }
   await checkIsOnly(bus, identity, 'copy')
-  const leave = tellIsHere(bus, identity, () => 'http://a:9090')
+  const leave = announcePresence(bus, identity, () => 'http://a:9090')
   await checkIsOnly(bus, { ...identity, number: 3 }, 'copy')
   await expect(checkIsOnly(bus, identity, 'copy')).rejects.toThrow('the node that copy belongs to runs already, at http://a:9090')
   leave()

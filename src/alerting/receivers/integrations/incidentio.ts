@@ -54,14 +54,14 @@ function incidentDetails(_: number, body: string): string {
 
 function open(options: IncidentIoOptions, { client, files, logger, templates }: IntegrationDependencies): Send {
   return async ({ notification, signal }) => {
-    const { told, cut } = firstAlerts(notification, options.max_alerts)
-    const texts = new Texts(told, templates, logger)
+    const { truncated, cut } = firstAlerts(notification, options.max_alerts)
+    const texts = new Texts(truncated, templates, logger)
     const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
     const metadata = written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, texts.extra(text)])) }
-    let body = webhookMessage(told, '1', cut, Infinity, metadata)
+    let body = webhookMessage(truncated, '1', cut, Infinity, metadata)
     if (byteCount(body) > incidentBytesMax) {
-      const alerts = told.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
-      const listing = (count: number): string => webhookMessage({ ...told, alerts }, '1', cut + alerts.length - count, count, metadata)
+      const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
+      const listing = (count: number): string => webhookMessage({ ...truncated, alerts }, '1', cut + alerts.length - count, count, metadata)
       const listed = Math.max(
         1,
         mostThatFit(alerts.length - 1, (count) => byteCount(listing(count)) <= incidentBytesMax),

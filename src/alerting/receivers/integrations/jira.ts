@@ -118,8 +118,8 @@ function addToDocument(text: string, note: string): string {
 
 function issueFields(options: JiraOptions, texts: Texts, project: string, label: string, exists: boolean): Record<string, unknown> {
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
-  const told = texts.say(options.description.template, { ...characters(32_767), ...(isV3 && { addNote: addToDocument }) })
-  const text = isV3 ? told.trim() : told
+  const descriptionText = texts.say(options.description.template, { ...characters(32_767), ...(isV3 && { addNote: addToDocument }) })
+  const text = isV3 ? descriptionText.trim() : descriptionText
   const priority = texts.extra(options.priority)
   const fields: Record<string, unknown> = {
     ...(text !== '' && (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),

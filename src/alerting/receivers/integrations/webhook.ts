@@ -31,16 +31,16 @@ export function webhookMessage(notification: Notification, version: string, cut:
 }
 
 /** The notification with at most `max` alerts; 0 for all. */
-export function firstAlerts(notification: Notification, max: number): { told: Notification; cut: number } {
+export function firstAlerts(notification: Notification, max: number): { truncated: Notification; cut: number } {
   const cut = max === 0 ? 0 : Math.max(0, notification.alerts.length - max)
-  return { told: cut === 0 ? notification : { ...notification, alerts: notification.alerts.slice(0, max) }, cut }
+  return { truncated: cut === 0 ? notification : { ...notification, alerts: notification.alerts.slice(0, max) }, cut }
 }
 
 function open(options: WebhookOptions, { client, files, templates }: IntegrationDependencies): Send {
   return async ({ notification, signal, logger }) => {
-    const { told, cut } = firstAlerts(notification, options.max_alerts)
-    const texts = new Texts(told, templates, logger)
-    const body = options.payload === null ? webhookMessage(told, '4', cut) : jsonText(fillStructure(options.payload, texts))
+    const { truncated, cut } = firstAlerts(notification, options.max_alerts)
+    const texts = new Texts(truncated, templates, logger)
+    const body = options.payload === null ? webhookMessage(truncated, '4', cut) : jsonText(fillStructure(options.payload, texts))
     const url = texts.fill(secretOf(options.url, options.url_file, files, 'url_file'))
     if (url === '') throw new SendFailure('webhook URL is empty after templating', false, 'configError')
     await post(client, { url, body, timeoutMs: options.timeout }, signal)

@@ -23,7 +23,7 @@ export function convertValues(file: Values): Readonly<{ values: Values; lost: re
   const stack = isMap(ofDependency) ? { ...others, ...ofDependency } : file
   const values: Values = {}
   const lost: Reason[] = []
-  const tell = (path: string, why: string): void => {
+  const report = (path: string, why: string): void => {
     if (!lost.some((one) => one.path === path && one.why === why)) lost.push({ path, why })
   }
   /** @param reason why all keys below an outer key have no counterpart, except for those that are listed. */
@@ -36,17 +36,17 @@ export function convertValues(file: Values): Readonly<{ values: Values; lost: re
     if (typeof counterpart === 'string') return put(values, counterpart, /\.(?:enabled|create)$/.test(path) ? Boolean(value) : value)
     if (counterpart !== null) {
       try {
-        for (const [to, now] of counterpart(value as never, { siblings, leaveOut: (why) => tell(path, why) })) put(values, to, now)
+        for (const [to, now] of counterpart(value as never, { siblings, leaveOut: (why) => report(path, why) })) put(values, to, now)
       } catch (thrown) {
         if (!(thrown instanceof TypeError || thrown instanceof PromhiveError)) throw thrown
-        tell(path, thrown instanceof TypeError ? 'its value has another type than the stack expects' : messageOf(thrown))
+        report(path, thrown instanceof TypeError ? 'its value has another type than the stack expects' : messageOf(thrown))
       }
       return
     }
     const own = Object.hasOwn(leftOut, path) ? { path, why: leftOut[path]! } : reason
     if (isMap(value) && named.some((one) => path === '' || one.startsWith(`${path}.`))) {
       for (const [key, inner] of Object.entries(value)) visit(path === '' ? key : `${path}.${key}`, inner, value, own)
-    } else if (!isEmpty(value, false)) tell(own?.path ?? path, own?.why ?? 'has no counterpart')
+    } else if (!isEmpty(value, false)) report(own?.path ?? path, own?.why ?? 'has no counterpart')
   }
   visit('', stack, {}, null)
   return { values, lost }

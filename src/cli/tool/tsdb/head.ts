@@ -35,7 +35,7 @@ import {
 } from '../../../../actors/storage-shard/shared/shard-files.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
-export type TellProblem = (message: string, isGone: boolean) => void
+export type ReportProblem = (message: string, isGone: boolean) => void
 
 /** Series of the head, sorted by labels, with their samples. */
 export type HeadSet = Readonly<{ length: number; labels(index: number): Labels; append(index: number, into: SampleColumns): void }>
@@ -47,7 +47,7 @@ const chunkRangeMsDefault = 2 * 3_600_000
 export class OwnHead {
   readonly #disk: Disk
   readonly #path: string
-  readonly #tell: TellProblem
+  readonly #tell: ReportProblem
   readonly #head: Head
   readonly #shards = new Map<number, Shard>()
   /** By shard: the first offset whose deletions may be missing in its blocks. */
@@ -57,13 +57,13 @@ export class OwnHead {
   #ranks: Uint32Array | null = null
 
   /** Null if no Promhive has used the directory. `disk` may be read-only. Throws STORAGE_NEWER if a newer Promhive has used it. */
-  static load(disk: Disk, path: string, tell: TellProblem): OwnHead | null {
+  static load(disk: Disk, path: string, tell: ReportProblem): OwnHead | null {
     if (disk.list(`${path}/promhive/log`).length === 0 && disk.list(`${path}/promhive/shards`).length === 0) return null
     refuseNewerFormats(disk, `${path}/promhive`)
     return new OwnHead(disk, path, tell)
   }
 
-  private constructor(disk: Disk, path: string, tell: TellProblem) {
+  private constructor(disk: Disk, path: string, tell: ReportProblem) {
     this.#disk = disk
     this.#path = path
     this.#tell = tell
@@ -246,7 +246,7 @@ function compareSeries({ labelLists }: Head, ranks: Uint32Array, a: number, b: n
 }
 
 /** Passes on the problems that a shard has with its records. */
-function problemLogger(tell: TellProblem): Logger {
+function problemLogger(tell: ReportProblem): Logger {
   const logger: Logger = {
     ...silentLogger,
     error: (fields, message) => {

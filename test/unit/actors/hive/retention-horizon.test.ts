@@ -8,10 +8,10 @@ it('goes by the fullest of the nodes that have the same limit', async () => {
   const bus = embeddedBus(clock)
   const [a, b] = [new RetentionHorizon(bus), new RetentionHorizon(bus)]
   expect(b.fromMs('100')).toBe(-Infinity)
-  a.tell('100', -Infinity)
-  a.tell('100', 5000)
+  a.publish('100', -Infinity)
+  a.publish('100', 5000)
   await clock.advance(1)
-  b.tell('100', 4000)
+  b.publish('100', 4000)
   await clock.advance(1)
   expect([a, b].map((one) => one.fromMs('100'))).toEqual([5000, 5000])
   expect(b.fromMs('200')).toBe(-Infinity)

@@ -50,7 +50,7 @@ type Round = {
   problem: Problem
 }
 
-export class Teller {
+export class IntegrationNotifier {
   readonly #deps: PipelineDependencies
   readonly #routeLabels: RouteLabels
   readonly #ending: Ending
@@ -69,7 +69,7 @@ export class Teller {
    * @param first the look before this peer waited for its turn; the same as `second` if it did not wait.
    * @param lookAgain takes a new look at the group when a busy receiver is ready
    */
-  async tell(group: AlertGroup, receiver: Receiver, first: Look, second: Look, lookAgain: () => Look): Promise<Outcome> {
+  async notify(group: AlertGroup, receiver: Receiver, first: Look, second: Look, lookAgain: () => Look): Promise<Outcome> {
     const { clock, metrics, log, peer, peerTimeoutMs } = this.#deps
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
@@ -150,8 +150,8 @@ export class Teller {
     const waitMs = isLimited ? 0 : retryMs * (0.5 + random.next())
     if (this.#ending.isLeaving || clock.monotonicMs() + waitMs + attemptMsMin >= endMs) return this.#fail(round, failed)
     if (!isKnown) {
-      const told = { receiver: labelOf(name), aggrGroup: group.key, attempts, err: result.message }
-      logger.warn(told, 'Notify attempt failed, will retry later')
+      const logFields = { receiver: labelOf(name), aggrGroup: group.key, attempts, err: result.message }
+      logger.warn(logFields, 'Notify attempt failed, will retry later')
     }
     if (isLimited) return 'again'
     round.retryMs = Math.min(retryMs * retryGrowth, retryMsMax)
@@ -168,7 +168,7 @@ export class Teller {
 
   #note(group: AlertGroup, name: NotifiedReceiver, look: Look, kind: 'sent' | 'deduplicated' | 'failed', why: string): void {
     const { clock, decisions } = this.#deps
-    const alerts = look.told.map(({ identity }) => identity)
+    const alerts = look.notifiable.map(({ identity }) => identity)
     decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
   }
 
@@ -196,7 +196,7 @@ export class Teller {
       notified({
         group,
         groupId: events.idOf(group),
-        alerts: receiver.sendResolved ? look.told : look.told.filter((alert) => !isResolved(alert, look.atMs)),
+        alerts: receiver.sendResolved ? look.notifiable : look.notifiable.filter((alert) => !isResolved(alert, look.atMs)),
         quiet: [...group.alerts()].filter(({ identity }) => quiet.has(identity)),
         reason,
         integration: name.integration,
@@ -204,7 +204,7 @@ export class Teller {
         atMs: look.atMs,
       }),
     )
-    logger.debug({ receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: look.told.length }, 'Notify success')
+    logger.debug({ receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: look.notifiable.length }, 'Notify success')
     return 'settled'
   }
 
@@ -217,13 +217,13 @@ export class Teller {
   }
 
   #notification(group: AlertGroup, receiver: Receiver, look: Look, reason: NotificationReason, data: ReceiverData): Notification {
-    const told = look.told.map((alert) => notifiedAlert(alert, look.atMs))
-    const alerts = Object.freeze(receiver.sendResolved ? told : told.filter(({ status }) => status === 'firing'))
+    const notifiable = look.notifiable.map((alert) => notifiedAlert(alert, look.atMs))
+    const alerts = Object.freeze(receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'))
     return Object.freeze({
       groupKey: group.key,
       receiver: group.route.receiver,
       groupLabels: group.labels,
-      routeLabels: this.#routeLabels(group, told),
+      routeLabels: this.#routeLabels(group, notifiable),
       alerts,
       reason,
       externalUrl: this.#deps.externalUrl,
