@@ -29,7 +29,7 @@ export type BroughtBlocksDependencies = Readonly<{
   onPlaced: () => Promise<void>
 }>
 
-const lookEveryMs = 2_000
+const pollEveryMs = 2_000
 const deadlineMs = 3_600_000
 
 export class BroughtBlocks {
@@ -44,7 +44,7 @@ export class BroughtBlocks {
     this.#directory = broughtDirectory(deps.dataDirectory)
     if (!deps.disk.exists(this.#directory)) return
     deps.give(broughtTransferId, this.#directory, this.#files())
-    this.#look()
+    this.#poll()
   }
 
   /** The files of the blocks, with the names by which other nodes fetch them. */
@@ -56,7 +56,7 @@ export class BroughtBlocks {
     }))
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#stopped) return
     const { membership, clock, disk, logger } = this.#deps
     const nodes = membership.table.nodes.filter(({ state }) => state !== 'left').map(({ number }) => number)
@@ -66,7 +66,7 @@ export class BroughtBlocks {
       return logger.info({}, 'All nodes of the hive have the samples that this one has brought along')
     }
     for (const node of missing) if (!this.#notifying.has(node) && membership.isAlive(node)) void this.#notify(node)
-    this.#timer = clock.after(lookEveryMs, () => this.#look())
+    this.#timer = clock.after(pollEveryMs, () => this.#poll())
   }
 
   async #notify(node: number): Promise<void> {
@@ -83,7 +83,7 @@ export class BroughtBlocks {
         { node, err: messageOf(thrown) },
         'A node has not fetched the samples that this one has brought along: it is asked again',
       )
-      await clock.sleep(lookEveryMs)
+      await clock.sleep(pollEveryMs)
     } finally {
       this.#notifying.delete(node)
     }

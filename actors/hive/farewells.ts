@@ -8,7 +8,7 @@ import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 
 export type FarewellsDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 
-const lookEveryMs = 60_000
+const pollEveryMs = 60_000
 const unresponsiveMsMin = 6 * 3_600_000
 
 export class Farewells {
@@ -24,13 +24,13 @@ export class Farewells {
   }
 
   #later(): Timer {
-    return this.#deps.clock.after(lookEveryMs, () => {
+    return this.#deps.clock.after(pollEveryMs, () => {
       this.#timer = this.#later()
-      void this.#look()
+      void this.#poll()
     })
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { membership, clock } = this.#deps
     const { nodes } = membership.table
     const isFirst = nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number

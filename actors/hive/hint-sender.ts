@@ -22,7 +22,7 @@ const retryMs = 100
 /** How long a writer waits for the nodes that show its record. */
 const patienceMs = 1_000
 /** How often nodes are asked whether they still have all spooled records. */
-const lookEveryMs = 1_000
+const pollEveryMs = 1_000
 const requestBytesMax = 4 << 20
 
 /** The last record of a shard that a node has taken, with its offset in the spool. */
@@ -38,7 +38,7 @@ export class HintSender {
 
   constructor(deps: HintSenderDependencies) {
     this.#deps = deps
-    this.#look()
+    this.#poll()
   }
 
   /** Resolves when queries see all spooled records of the shard, or after `patienceMs`. */
@@ -48,7 +48,7 @@ export class HintSender {
       const delivered = this.#deliverTo(node)
       return membership.isAlive(node) && !this.#lines.get(node)!.isUnresponsive ? [delivered] : []
     })
-    this.#lookLater()
+    this.#pollLater()
     const patience = Promise.withResolvers<void>()
     const timer = clock.after(patienceMs, patience.resolve)
     await Promise.race([Promise.all(shown), patience.promise])
@@ -70,17 +70,17 @@ export class HintSender {
     return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
   }
 
-  #look(): void {
+  #poll(): void {
     const shards = this.#spooledShards()
     for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
-    if (shards.length > 0) this.#lookLater()
+    if (shards.length > 0) this.#pollLater()
   }
 
-  #lookLater(): void {
+  #pollLater(): void {
     if (this.#stopped) return
-    this.#timer ??= this.#deps.clock.after(lookEveryMs, () => {
+    this.#timer ??= this.#deps.clock.after(pollEveryMs, () => {
       this.#timer = null
-      this.#look()
+      this.#poll()
     })
   }
 

@@ -27,7 +27,7 @@ export interface OwnReplicas {
   /** The shards in which queries here do not see one of these records. */
   lacks(spooled: readonly SpooledId[]): Promise<number[]>
   /** This node's knowledge of some shards, and of the hive. */
-  look(shards: readonly number[], revision: number): Promise<PeerView>
+  view(shards: readonly number[], revision: number): Promise<PeerView>
 }
 /** `isLookedUp`: first request the ends of the logs from the servers. `isPatient`: no other node could answer. `isPartial`: replicas without the oldest records may answer. */
 export type Asked = Readonly<{
@@ -40,7 +40,7 @@ export type Asked = Readonly<{
 
 /** Longer than any query may take. */
 const deadlineMs = 600_000
-const lookDeadlineMs = 3_000
+const viewDeadlineMs = 3_000
 /** For how long a shard's new leader may lack records that the one before it has acknowledged to writers. */
 export const settledMs = 10_000
 /** The wait before all nodes are asked again for a shard without an answer: most broken connections are restored immediately. */
@@ -48,7 +48,7 @@ const againMs = 250
 /** How long an unreachable node is asked only after the others. */
 const unresponsiveMs = 10_000
 /** How often an unreachable node is still asked for its knowledge. Otherwise, a node without contact might consider its own replica complete. */
-const lookAgainMs = 5_000
+const pollAgainMs = 5_000
 /** Longer than a node waits for the servers before it answers (replica-responder.ts). */
 const pollUnresponsiveMs = 1_300
 const probeMs = 500
@@ -88,7 +88,7 @@ export class HiveHolders implements SeriesHolders {
   readonly #replicas: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
   readonly #unresponsiveUntilMs = new Map<number, number>()
   /** For each node, when it last failed to answer what it knows. */
-  readonly #lookedMs = new Map<number, number>()
+  readonly #polledMs = new Map<number, number>()
   /** Shards that no node answered for. While their nodes are unresponsive, queries do not ask for them until one of these nodes answers a ping. */
   readonly #lost = new Set<number>()
   #pingedMs = -Infinity
@@ -138,7 +138,7 @@ export class HiveHolders implements SeriesHolders {
       if (view === null && failures.size > 0 && open.some(hasFailed)) {
         failures.clear()
         if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
-        view = await this.#look(open)
+        view = await this.#poll(open)
       }
       const { shares, without } = this.#shares(open, failures, view)
       if (without.length > 0) {
@@ -240,7 +240,7 @@ export class HiveHolders implements SeriesHolders {
     if (this.#lost.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
     this.#pingedMs = this.#clock.monotonicMs()
     const ping = async (node: number): Promise<void> => {
-      await this.#peers.ask(node, { kind: 'ping' }, lookDeadlineMs)
+      await this.#peers.ask(node, { kind: 'ping' }, viewDeadlineMs)
       for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
     }
     const unresponsive = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
@@ -268,7 +268,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Asks all reachable nodes for their knowledge: this node may have missed changes of replicas, and the ends of the logs. */
-  async #look(shards: readonly number[]): Promise<View> {
+  async #poll(shards: readonly number[]): Promise<View> {
     const { table, number } = this.#membership
     const ends = new Map<number, number>()
     const partitioned = new Set<number>()
@@ -281,10 +281,10 @@ export class HiveHolders implements SeriesHolders {
     const ask = async (node: number): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
-      const deadlineMs = this.#isReached(node) ? lookDeadlineMs : pollUnresponsiveMs
-      const known = await (own ? this.#own.look(shards, table.revision) : this.#peers.ask(node, request, deadlineMs)).catch(
+      const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
+      const known = await (own ? this.#own.view(shards, table.revision) : this.#peers.ask(node, request, deadlineMs)).catch(
         (thrown: unknown) => {
-          this.#lookedMs.set(node, this.#clock.monotonicMs())
+          this.#polledMs.set(node, this.#clock.monotonicMs())
           throw thrown
         },
       )
@@ -315,7 +315,7 @@ export class HiveHolders implements SeriesHolders {
       if (newer !== null) this.#membership.learn(decodeTable(newer))
     }
     const isWorthIt = (node: number): boolean =>
-      this.#isReached(node) || this.#clock.monotonicMs() - (this.#lookedMs.get(node) ?? -Infinity) > lookAgainMs
+      this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pollAgainMs
     const members = table.nodes.filter((one) => one.state !== 'left')
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // a node that does not answer adds nothing
@@ -352,7 +352,7 @@ export class HiveHolders implements SeriesHolders {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !reached.has(node)) return [node, all]
-      const answer = node === number ? this.#own.lacks(after) : this.#peers.ask(node, { kind: 'early', records: [], after }, lookDeadlineMs)
+      const answer = node === number ? this.#own.lacks(after) : this.#peers.ask(node, { kind: 'early', records: [], after }, viewDeadlineMs)
       return [node, ((await answer.catch(() => all)) as number[] | null) ?? []]
     }
     return new Map(await Promise.all(table.nodes.map((one) => ask(one.number))))

@@ -38,14 +38,14 @@ export type LogChangesDependencies = Readonly<{
   joined: (shard: number) => void
 }>
 
-type Waited = Readonly<{ looks: number; waitedMs: number }>
+type Waited = Readonly<{ polls: number; waitedMs: number }>
 /** `isBefore`: the table names its node before this one. */
 type OtherPlace = ReplicaPosition & Readonly<{ isBefore: boolean }>
 type Others = Readonly<{ places: readonly OtherPlace[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
 
-const lookEveryMs = 1_000
+const pollEveryMs = 1_000
 /** Servers that have just started may not know all their streams yet. */
-const looksMin = 3
+const pollsMin = 3
 const askMs = 3_000
 /** How long to wait for an unresponsive node with a replica: it may have more records. */
 const unresponsiveMsMax = 10_000
@@ -64,25 +64,25 @@ export class LogChanges {
   async continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
-    for (let looks = 1; !this.#stopped; looks++) {
+    for (let polls = 1; !this.#stopped; polls++) {
       if (membership.isPartitioned) {
-        looks = 0
+        polls = 0
         sinceMs = clock.monotonicMs()
       }
       try {
-        const next = await this.#look(shard, replica, { looks, waitedMs: clock.monotonicMs() - sinceMs })
+        const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs })
         if (next !== undefined) return next
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
         logger.debug({ shard, why: messageOf(thrown) }, 'Cannot determine yet where a copy continues after the loss of its log')
       }
-      await clock.sleep(lookEveryMs)
+      await clock.sleep(pollEveryMs)
     }
     return null
   }
 
   /** Like `continueLog`, but resolves with undefined if this is not known yet. */
-  async #look(shard: number, replica: ReplicaPosition, { looks, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
+  async #poll(shard: number, replica: ReplicaPosition, { polls, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
@@ -93,11 +93,11 @@ export class LogChanges {
       clock.after(0, () => joined(shard))
       return { log: first, offset: first - 1 }
     }
-    if (looks === 0) return undefined
+    if (polls === 0) return undefined
     const others = await this.#others(shard, row)
     const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.places] : others.places)
     if (isThere && first === replica.log) return replica
-    if (looks < looksMin) return undefined
+    if (polls < pollsMin) return undefined
     if (isThere && others.places.some((one) => one.log === first)) {
       renew(shard)
       return null
@@ -165,7 +165,7 @@ export class LogChanges {
     const places: OtherPlace[] = []
     const offsets = new Map<number, number>()
     let isUnresponsive = false
-    const look = async (node: number): Promise<void> => {
+    const poll = async (node: number): Promise<void> => {
       const view = (await ask(node, { kind: 'look', shards: [shard], revision: table.revision }, askMs)) as PeerView
       const place = view.places?.[0]
       if (place !== undefined && place !== null) offsets.set(node, place.offset)
@@ -176,11 +176,11 @@ export class LogChanges {
     }
     const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
     const nodes = [...new Set([...ready, ...partial, ...living])].filter((node) => node !== number)
-    const looks = await Promise.allSettled(nodes.map(look))
+    const polls = await Promise.allSettled(nodes.map(poll))
     return {
       places,
       offsets,
-      isUnresponsive: isUnresponsive || looks.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
+      isUnresponsive: isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
     }
   }
 

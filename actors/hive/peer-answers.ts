@@ -95,7 +95,7 @@ export class PeerAnswers {
       case 'ping':
         return this.#deps.clock.monotonicMs() - this.#startMs
       case 'look':
-        return this.#deps.own.look(request.shards, request.revision)
+        return this.#deps.own.view(request.shards, request.revision)
     }
   }
 

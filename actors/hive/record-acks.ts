@@ -19,7 +19,7 @@ type AckBatch = { offsets: number[]; refusals: [at: number, refused: Uint32Array
 const ackGraceMs = 8_000
 
 const unsureMs = 1_100
-const claimedLookMs = 20
+const claimedPollMs = 20
 /** How long a record waits for the previous leader at most. A node that still claims the shard then has contact, and receives the records too. */
 const claimedMsMax = unresponsiveMs + 1_000
 
@@ -86,7 +86,7 @@ export class RecordAcks {
   }
 
   #releaseLater(shard: number): void {
-    this.#clock.after(claimedLookMs, () => {
+    this.#clock.after(claimedPollMs, () => {
       const held = this.#held.get(shard)!
       const untilMs = this.#mustWait(shard) ? this.#clock.monotonicMs() - claimedMsMax : Infinity
       const due = held.splice(0, held.findLastIndex(({ sinceMs }) => sinceMs <= untilMs) + 1)

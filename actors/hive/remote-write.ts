@@ -20,7 +20,7 @@ export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' 
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
 
-const lookEveryMs = 1_000
+const pollEveryMs = 1_000
 const beginMsMax = 5_000
 const metadataEveryMs = 5_000
 
@@ -67,9 +67,9 @@ export class HiveRemoteWrite {
       const common = { ...remoteWrite, metrics: this.#metrics, metadata: () => this.#allMetadata() }
       return new ShardSender({ ...this.#deps, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }, config)
     })
-    this.#unwatch = membership.onChange(() => void this.#look())
+    this.#unwatch = membership.onChange(() => void this.#poll())
     this.#later()
-    await Promise.race([this.#look(), remoteWrite.clock.sleep(beginMsMax)])
+    await Promise.race([this.#poll(), remoteWrite.clock.sleep(beginMsMax)])
   }
 
   /** Asked once for all shards. */
@@ -79,13 +79,13 @@ export class HiveRemoteWrite {
     return this.#asked.answer
   }
 
-  async #look(): Promise<void> {
-    await Promise.all(this.#senders.map((sender) => sender.look()))
+  async #poll(): Promise<void> {
+    await Promise.all(this.#senders.map((sender) => sender.poll()))
   }
 
   #later(): void {
-    this.#timer = this.#deps.remoteWrite.clock.after(lookEveryMs, () => {
-      void this.#look()
+    this.#timer = this.#deps.remoteWrite.clock.after(pollEveryMs, () => {
+      void this.#poll()
       this.#later()
     })
   }

@@ -29,9 +29,9 @@ const appliedWaitMs = 2_000
 const patientWaitMs = 10_000
 /** A replica that lacks more records than this is still catching up. */
 const behindMax = 20
-const appliedLookMs = 5
+const appliedPollMs = 5
 /** How long an answer to another node waits for the end of a log from the servers. */
-const lookWaitMs = 1_000
+const viewWaitMs = 1_000
 
 export class ReplicaResponder implements OwnReplicas {
   readonly #deps: ReplicaResponderDependencies
@@ -97,11 +97,11 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /** Returns this node's knowledge, for a node that gets no answer from the servers. If this node gets none either, the end is the last record received or written here. */
-  async look(shards: readonly number[], revision: number): Promise<PeerView> {
+  async view(shards: readonly number[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership
     const spooled = await hiveLog.newestSpooled(shards)
-    const looks = shards.map(async (shard) => {
+    const ends = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isPartitioned) return applied
@@ -110,10 +110,10 @@ export class ReplicaResponder implements OwnReplicas {
         (end) => (workers.isFollowing(shard) ? { end, isSure: true } : applied),
         () => applied,
       )
-      return Promise.race([confirmed, clock.sleep(lookWaitMs).then(() => applied)])
+      return Promise.race([confirmed, clock.sleep(viewWaitMs).then(() => applied)])
     })
     const { here } = membership
-    const found = await Promise.all(looks)
+    const found = await Promise.all(ends)
     return {
       isCutOff: isPartitioned,
       ends: found.map(({ end }) => end),
@@ -159,7 +159,7 @@ export class ReplicaResponder implements OwnReplicas {
         throw new PromhiveError('UNAVAILABLE', `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offset} records here`, {
           shard,
         })
-      await clock.sleep(appliedLookMs)
+      await clock.sleep(appliedPollMs)
       // records that arrived in the meantime would otherwise wait to be applied together
       workers.hurry([shard])
     }

@@ -59,7 +59,7 @@ const transfersAtOnceMax = 2
 const retryMs = 2_000
 /** A replica that takes longer to answer is still catching up. */
 const inSyncWaitMs = 5_000
-const catchUpLookMs = 50
+const catchUpPollMs = 50
 
 export class ShardReplicas {
   readonly #deps: ShardReplicasDependencies
@@ -70,8 +70,8 @@ export class ShardReplicas {
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
     this.#replicas = deps.membership.table.rows.map(() => ({ state: 'idle', moves: 0, isOutdated: false, isReporting: false }))
-    this.#unwatch = deps.membership.onChange(this.#look)
-    this.#look()
+    this.#unwatch = deps.membership.onChange(this.#poll)
+    this.#poll()
   }
 
   /** Status of the shard replicas that this node has or is making. */
@@ -119,7 +119,7 @@ export class ShardReplicas {
   }
 
   /** Begins the changes that the table requires. */
-  readonly #look = (): void => {
+  readonly #poll = (): void => {
     const { membership } = this.#deps
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
@@ -155,7 +155,7 @@ export class ShardReplicas {
         if (replica.state !== state) return
         if (!workers.holds(shard)) replica.isOutdated = false
         replica.state = 'idle'
-        this.#look()
+        this.#poll()
       })
   }
 
@@ -204,7 +204,7 @@ export class ShardReplicas {
       .catch(() => clock.sleep(retryMs))
       .finally(() => {
         replica.isReporting = false
-        this.#look()
+        this.#poll()
       })
   }
 
@@ -262,17 +262,17 @@ export class ShardReplicas {
   async #catchUp(shard: number): Promise<void> {
     const { workers, hiveLog, clock } = this.#deps
     const { end } = await hiveLog.refresh(shard)
-    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += catchUpLookMs) {
+    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += catchUpPollMs) {
       if (this.#held(shard) !== 'current') return
       if (waitedMs > inSyncWaitMs) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is still catching up`, { shard })
-      await clock.sleep(catchUpLookMs)
+      await clock.sleep(catchUpPollMs)
     }
   }
 
   /** Replaces the replica of a shard, because its log has continued without it or was replaced. */
   renew(shard: number): void {
     this.#replicas[shard]!.isOutdated = true
-    this.#look()
+    this.#poll()
   }
 
   async #renew(shard: number): Promise<void> {
@@ -321,7 +321,7 @@ export class ShardReplicas {
 
   /** A replica now follows the current log: begins changes that waited for this. */
   joined(): void {
-    this.#look()
+    this.#poll()
   }
 
   stop(): void {

@@ -95,7 +95,7 @@ export class ShardSender {
   #untold: Taken | null = null
   /** Makes changes one after the other. */
   readonly #changes = new Serial()
-  #isLooking = false
+  #isPolling = false
   #isStopped = false
 
   constructor(deps: ShardSenderDependencies, config: SenderConfig) {
@@ -116,17 +116,17 @@ export class ShardSender {
   }
 
   /** Takes over, hands over or stands by, whichever is due. Never rejects. */
-  async look(): Promise<void> {
-    if (this.#isLooking || this.#isStopped) return
-    this.#isLooking = true
+  async poll(): Promise<void> {
+    if (this.#isPolling || this.#isStopped) return
+    this.#isPolling = true
     await this.#changes
-      .run(() => this.#look())
+      .run(() => this.#poll())
       .catch((thrown: unknown) => {
         const { shard, remoteWrite } = this.#deps
         const level = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE' ? 'debug' : 'error'
         remoteWrite.logger[level]({ shard, err: messageOf(thrown) }, 'Cannot take over or hand over remote write of a shard yet')
       })
-      .finally(() => (this.#isLooking = false))
+      .finally(() => (this.#isPolling = false))
   }
 
   apply(config: SenderConfig): Promise<void> {
@@ -149,7 +149,7 @@ export class ShardSender {
     })
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { shard, membership, workers, log, remoteWrite } = this.#deps
     if (this.#isStopped) return
     // a replica that is being opened has applied nothing yet
@@ -210,7 +210,7 @@ export class ShardSender {
     // the servers have lost the log, and there is no other yet
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
-    const onLost = (): void => void this.look()
+    const onLost = (): void => void this.poll()
     const places = await SentPlaces.take({ shard, node: membership.number, value, file, clock, onLost }, sent)
     if (places === null) return
     this.#untold = null

@@ -39,12 +39,12 @@ export class Trimming {
   #later(): void {
     if (this.#stopped) return
     this.#timer = this.#deps.clock.after(reportEveryMs, () => {
-      this.#look()
+      this.#poll()
       this.#later()
     })
   }
 
-  #look(): void {
+  #poll(): void {
     const { bus, membership, log, needs } = this.#deps
     const own = { node: membership.number, needs: needs() } satisfies Needs
     this.#needs.set(own.node, new Map(own.needs))

@@ -20,7 +20,7 @@ export class Admission {
   }
 
   /** To be called with every new table, and every second. */
-  look(table: ClusterTable, sinceHeartbeatMs: (node: number) => number): void {
+  poll(table: ClusterTable, sinceHeartbeatMs: (node: number) => number): void {
     const hasLeft = nodeOf(table, this.#own)?.state === 'left'
     if (this.#hasLeft && !hasLeft) {
       this.#isAdmitted = false

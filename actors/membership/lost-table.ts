@@ -15,7 +15,7 @@ export type FindOthers = () => Promise<
 >
 
 /** How often, in heartbeats, the table is requested from the servers while there is no problem. */
-const lookEvery = 3
+const pollEvery = 3
 /** How long to wait for members that do not answer. */
 const unresponsiveMsMax = 15_000
 const heardMsMax = 5_000
@@ -30,7 +30,7 @@ export class LostTable {
   readonly #clock: Clock
   readonly #logger: Logger
   #heartbeats = 0
-  #isLooking = false
+  #isPolling = false
   #hasWarned = false
   /** When the hive was last known to be on other servers, or may have been. */
   #elsewhereMs: number
@@ -53,20 +53,20 @@ export class LostTable {
   }
 
   /** To be called with every heartbeat. Never rejects. */
-  async look(): Promise<void> {
-    if (this.#isLooking || (!this.#localTable.isMissing && ++this.#heartbeats % lookEvery !== 0)) return
-    this.#isLooking = true
+  async poll(): Promise<void> {
+    if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % pollEvery !== 0)) return
+    this.#isPolling = true
     try {
-      await this.#look()
+      await this.#poll()
     } catch (thrown) {
       // servers that do not answer are asked again with the next heartbeat
       if (!(thrown instanceof PromhiveError)) throw thrown
     } finally {
-      this.#isLooking = false
+      this.#isPolling = false
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const localTable = this.#localTable
     const own = localTable.table!
     const found = await localTable.refresh()

@@ -56,7 +56,7 @@ export interface Membership {
   isAlive(node: number): boolean
   /** For how many ms a node has been unresponsive. */
   sinceHeartbeatMs(node: number): number
-  /** Whether another living node may still take itself for the leader of a shard, and answer queries without a look at the end of the log. */
+  /** Whether another living node may still take itself for the leader of a shard, and answer queries without checking the end of the log. */
   isClaimed(shard: number): boolean
   /** The time since this node last heard such a claim. */
   unclaimedMs(shard: number): number

@@ -27,7 +27,7 @@ const changeDeadlineMs = 30_000
 const listenMs = 2 * heartbeatEveryMs
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
-const admissionLookMs = 20
+const admissionPollMs = 20
 /** Clocks that are further apart are reported: samples of different nodes would not fit together. */
 const skewMaxMs = 1_000
 
@@ -85,8 +85,8 @@ export class NodeMembership implements Membership {
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
     const { number, localTable } = await join(options, deps)
     const membership = new NodeMembership(number, localTable, options, deps)
-    for (let waitedMs = 0; !membership.isAdmitted && waitedMs < admissionWaitMs; waitedMs += admissionLookMs)
-      await deps.clock.sleep(admissionLookMs)
+    for (let waitedMs = 0; !membership.isAdmitted && waitedMs < admissionWaitMs; waitedMs += admissionPollMs)
+      await deps.clock.sleep(admissionPollMs)
     if (!membership.isAdmitted)
       deps.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
     return membership
@@ -166,7 +166,7 @@ export class NodeMembership implements Membership {
     if (this.#configuration === '') this.work.begin()
     this.#configuration = hash
     this.#sendHeartbeat()
-    this.#lookAround()
+    this.#checkForChanges()
   }
 
   weighBy(weights: () => readonly number[]): void {
@@ -273,10 +273,10 @@ export class NodeMembership implements Membership {
   #heartbeat(): void {
     if (this.#stopped) return
     this.#sendHeartbeat()
-    this.#lookAround()
-    this.#admission.look(this.table, (node) => this.sinceHeartbeatMs(node))
-    void this.#lost.look()
-    void this.#unreached.look(this)
+    this.#checkForChanges()
+    this.#admission.poll(this.table, (node) => this.sinceHeartbeatMs(node))
+    void this.#lost.poll()
+    void this.#unreached.poll(this)
     void this.#publishAddress()
     void this.#plan()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
@@ -322,7 +322,7 @@ export class NodeMembership implements Membership {
   }
 
   /** Calls the handlers when nodes were added or removed, or use another configuration. */
-  #lookAround(): void {
+  #checkForChanges(): void {
     if (this.#there() !== this.#alive) this.#changed()
   }
 
@@ -341,7 +341,7 @@ export class NodeMembership implements Membership {
   #changed(): void {
     const { table } = this
     this.#alive = this.#there()
-    this.#admission.look(table, (node) => this.sinceHeartbeatMs(node))
+    this.#admission.poll(table, (node) => this.sinceHeartbeatMs(node))
     this.#logUnresponsive()
     this.#announceLeadership()
     const shared = this.#shared

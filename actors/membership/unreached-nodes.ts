@@ -15,7 +15,7 @@ export class UnreachedNodes {
   /** By node: the start of the first request in a row that it has not answered. */
   readonly #failingSinceMs = new Map<number, number>()
   readonly #down = new Set<number>()
-  #isLooking = false
+  #isPolling = false
 
   constructor(clock: Clock, logger: Logger) {
     this.#clock = clock
@@ -33,11 +33,11 @@ export class UnreachedNodes {
   }
 
   /** To be called with every heartbeat. */
-  async look(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
-    if (this.#isLooking || this.others === null || !membership.isPartitioned) return
-    this.#isLooking = true
+  async poll(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
+    if (this.#isPolling || this.others === null || !membership.isPartitioned) return
+    this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
-    const { hearing, unresponsive } = await this.others().finally(() => (this.#isLooking = false))
+    const { hearing, unresponsive } = await this.others().finally(() => (this.#isPolling = false))
     // heartbeats may have come meanwhile
     if (!membership.isPartitioned) return
     const nodes = membership.table.nodes.filter(({ state }) => state !== 'left')

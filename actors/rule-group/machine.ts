@@ -42,7 +42,7 @@ type Context = RuleGroupInput &
     /** The last slot to catch up with. */
     levelMs: number
     /** Number of times that the storage did not answer when it was asked for the last evaluation of another node. */
-    looks: number
+    lookups: number
     /** Whether the group has caught up with missed slots, and has not been in time since. */
     isBehind: boolean
     stopping: boolean
@@ -58,8 +58,8 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
 const evaluationsBeforeRestore = 2
 /** How far back missed slots are evaluated. */
 const madeUpMs = 60_000
-const looksMax = 6
-const lookAgainMs = 1_000
+const lookupsMax = 6
+const lookupRetryMs = 1_000
 
 /**
  * The schedule of a rule group. Slots are at `phaseMs + k * intervalMs`; the first one is the next after the start. If an evaluation takes longer than the interval, the
@@ -94,7 +94,7 @@ export const ruleGroup = setup({
       const doneMs = Math.max(lastMs ?? slotMs, evaluations > 0 ? slotMs : 0, takenOverMs! - madeUpMs)
       return { levelMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
     }),
-    fallBack: assign(({ context }) => ({ takenOverMs: context.nowMs(), looks: 0, isBehind: true })),
+    fallBack: assign(({ context }) => ({ takenOverMs: context.nowMs(), lookups: 0, isBehind: true })),
     takeSlot: assign(({ context }) => {
       const { slotMs, intervalMs, work, evaluations, levelMs } = context
       if (slotMs < levelMs) return { slotMs: slotMs + intervalMs, evaluations: evaluations + 1 }
@@ -111,7 +111,7 @@ export const ruleGroup = setup({
   },
   guards: {
     isTakenOver: ({ context }) => context.takenOverMs !== null && context.before === null,
-    looksBack: ({ context }) => context.takenOverMs !== null && context.looks < looksMax,
+    looksBack: ({ context }) => context.takenOverMs !== null && context.lookups < lookupsMax,
     // If the clock was only corrected a little, no slot is evaluated twice
     slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || context.slotMs - latestSlot(context) > context.intervalMs,
     slotsHavePassed: ({ context }) =>
@@ -129,7 +129,7 @@ export const ruleGroup = setup({
     slotMs: input.before?.slotMs ?? slotBefore(input.takenOverMs ?? input.nowMs(), input.intervalMs, input.phaseMs),
     levelMs: input.takenOverMs === null ? 0 : latestSlot(input),
     evaluations: input.before?.evaluations ?? 0,
-    looks: 0,
+    lookups: 0,
     isBehind: false,
     stopping: false,
     asker: null,
@@ -143,14 +143,14 @@ export const ruleGroup = setup({
         src: 'lastSlot',
         input: ({ context: { work, takenOverMs } }) => ({ work, sinceMs: takenOverMs! - madeUpMs }),
         onDone: { target: 'waiting', actions: { type: 'goOn', params: ({ event }) => event.output } },
-        onError: { target: 'lookingAgain', actions: assign({ looks: ({ context }) => context.looks + 1 }) },
+        onError: { target: 'lookingAgain', actions: assign({ lookups: ({ context }) => context.lookups + 1 }) },
       },
     },
     // While the storage does not answer, rules could not be evaluated either
     lookingAgain: {
       on: { stop: 'stopped' },
       after: {
-        [lookAgainMs]: [
+        [lookupRetryMs]: [
           { guard: 'looksBack', target: 'lookingBack' },
           { target: 'waiting', actions: { type: 'goOn', params: null } },
         ],

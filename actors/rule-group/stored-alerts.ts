@@ -14,7 +14,7 @@ export type StoredAlertsDependencies = Readonly<{
   clock: Clock
 }>
 
-const lookEveryMs = 1_000
+const pollEveryMs = 1_000
 /** Many alerts are stored less often. */
 const bytesPerMsMax = 100
 
@@ -29,7 +29,7 @@ export class StoredAlerts {
 
   constructor(deps: StoredAlertsDependencies) {
     this.#deps = deps
-    void this.#look()
+    void this.#poll()
   }
 
   stop(): void {
@@ -37,7 +37,7 @@ export class StoredAlerts {
     this.#timer?.cancel()
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { membership, firing, clock } = this.#deps
     const nowMs = clock.monotonicMs()
     try {
@@ -49,10 +49,10 @@ export class StoredAlerts {
       if (!this.#isWriter) this.#stored = null
       else if (nowMs >= this.#pausedUntilMs) await this.#write()
     } catch (thrown) {
-      // the servers are down or full, which the writers of samples report: the next look tries again
+      // the servers are down or full, which the writers of samples report: the next poll tries again
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
-    if (!this.#stopped) this.#timer = clock.after(lookEveryMs, () => void this.#look())
+    if (!this.#stopped) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
   }
 
   /** The living node with the lowest number writes. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 type Waiting = Readonly<{ untilMs: number; resolve: (answer: Msg | null) => void; reject: (why: PromhiveError) => void }>
 
 const noResponders = 503
-const lookEveryMs = 500
+const pollEveryMs = 500
 
 export class StoreAnswers {
   readonly #connection: NatsConnection
@@ -16,7 +16,7 @@ export class StoreAnswers {
   /** By the number at the end of the subject that the answer goes to. */
   readonly #waiting = new Map<string, Waiting>()
   #requests = 0
-  #isLooking = false
+  #isPolling = false
 
   constructor(connection: NatsConnection, inbox: string, clock: Clock) {
     this.#connection = connection
@@ -38,17 +38,17 @@ export class StoreAnswers {
       const number = String(++this.#requests)
       this.#waiting.set(number, { untilMs: this.#clock.monotonicMs() + timeoutMs, resolve, reject })
       this.#connection.publish(subject, message, { reply: `${this.#inbox}.${number}`, ...(headers !== undefined && { headers }) })
-      if (!this.#isLooking) this.#lookLater()
+      if (!this.#isPolling) this.#pollLater()
     })
   }
 
-  #lookLater(): void {
-    this.#isLooking = true
-    this.#clock.after(lookEveryMs, () => {
-      this.#isLooking = false
+  #pollLater(): void {
+    this.#isPolling = true
+    this.#clock.after(pollEveryMs, () => {
+      this.#isPolling = false
       const nowMs = this.#clock.monotonicMs()
       this.#giveUp('NATS has not answered in time', ({ untilMs }) => untilMs <= nowMs)
-      if (this.#waiting.size > 0) this.#lookLater()
+      if (this.#waiting.size > 0) this.#pollLater()
     })
   }
 

@@ -44,10 +44,10 @@ export function credentialsOfFile(path: string): NatsCredentials {
   }
 }
 
-function rereadable(path: string, what: string, looks: RegExp): () => string {
+function rereadable(path: string, what: string, pattern: RegExp): () => string {
   const read = (): string => {
     const text = readFileSync(path, 'utf8')
-    if (!looks.test(text)) throw new Error(`it holds no ${what.replace(/^an? /, '')}`)
+    if (!pattern.test(text)) throw new Error(`it holds no ${what.replace(/^an? /, '')}`)
     return text
   }
   let last: string

@@ -1,7 +1,7 @@
 // Delivers the records of one shard in order, from an offset on, until cancelled. Records are requested in portions. One portion is always open, so that new
 // records arrive immediately. If a message is missing, the servers are unresponsive or the connection was lost, a new consumer continues from the last record.
 //
-//   look ──▶ create a consumer ──▶ request a portion ◀──▶ records …      gap, silence, reconnection: look again
+//   look ──▶ create a consumer ──▶ request a portion ◀──▶ records …      gap, silence, reconnection: poll again
 //     └─ the next record no longer exists ──▶ failed
 //
 // Each later consumer begins with the last delivered record again: if the stream has another record with this offset, the servers have lost some.
@@ -21,7 +21,7 @@ export type FeedOptions = Readonly<{
   from: number
   inbox: string
   /** Returns the current first and last offset of the stream; `end` is -1 if the stream is lost. Throws if no server answers. */
-  look: () => Promise<{ first: number; end: number }>
+  fetchEnds: () => Promise<{ first: number; end: number }>
   /** Offset of the newest record that is known to be stored. */
   end: () => number
   handler: (record: LogRecord) => void
@@ -35,7 +35,7 @@ const unresponsiveMsMax = 5000
 /** If a stored record does not arrive within this time, the consumer is replaced, because its server may have failed. The time doubles with each attempt. */
 const missingMsMin = 1500
 const missingMsMost = 20_000
-const lookEveryMs = 1000
+const pollEveryMs = 1000
 /** After this time, the rest of a portion is requested again. */
 const portionMs = 30_000
 const portionRecords = 256
@@ -106,10 +106,10 @@ export class Feed {
   }
 
   async #run(beginning: number): Promise<void> {
-    const { link, look, stream } = this.#options
+    const { link, fetchEnds, stream } = this.#options
     for (let tries = 0; beginning === this.#beginnings; tries++) {
       try {
-        const { first, end } = await look()
+        const { first, end } = await fetchEnds()
         if (beginning !== this.#beginnings) return
         if (this.#next > end + 1) return this.#fail({ kind: 'regressed', last: Math.max(0, end) })
         if (this.#next < first) return this.#fail({ kind: 'truncated', first })
@@ -178,17 +178,17 @@ export class Feed {
   #listen(round: Round): void {
     const { clock } = this.#options.link.options
     // all feeds look at the same moment
-    const inMs = untilMark(clock, lookEveryMs)
+    const inMs = untilMark(clock, pollEveryMs)
     const dueMs = clock.monotonicMs() + inMs
     const next = this.#next
     round.timer = clock.after(inMs, () => {
       const nowMs = clock.monotonicMs()
       // The thread was busy: messages that arrived in the meantime are read after this.
-      const isLate = nowMs - dueMs > lookEveryMs
+      const isLate = nowMs - dueMs > pollEveryMs
       if (isLate) round.heardMs = nowMs
       // a server that has not caught up with the others sends heartbeats but no records: a new consumer may be at another server
       const isMissing = round.left > 0 && this.#next === next && this.#options.end() >= next
-      round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : lookEveryMs) : 0
+      round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : pollEveryMs) : 0
       const isUnresponsive = nowMs - round.heardMs >= unresponsiveMsMax
       if (round.left === 0 || (!isUnresponsive && round.missingMs < this.#missingMsMax)) return this.#listen(round)
       this.#missingMsMax = Math.min(missingMsMost, this.#missingMsMax * 2)
@@ -249,7 +249,7 @@ export class Feed {
     if (before !== null && offset === before.offset) {
       if (storedAt !== before.storedAt) return this.#fail({ kind: 'regressed', last: offset - 1 })
     } else if (offset !== this.#next)
-      // A record is missing: the next look finds out whether it is gone for good.
+      // A record is missing: the next poll finds out whether it is gone for good.
       return this.#begin()
     else {
       const record = decodeRecord(offset, message.data)

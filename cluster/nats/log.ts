@@ -169,7 +169,7 @@ class NatsLog implements SharedLog {
       stream: this.#names.logStream(shard),
       from,
       inbox: this.#names.inbox,
-      look: async () => {
+      fetchEnds: async () => {
         try {
           await this.#ensure(shard)
         } catch (thrown) {

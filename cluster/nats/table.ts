@@ -9,7 +9,7 @@ import type { HiveNames } from './names.ts'
 import { Streams } from './streams.ts'
 
 /** How often a node looks for a new table, in case it has missed a writer's notice. */
-const lookMs = 5000
+const pollMs = 5000
 /** The number of old versions that are kept, for people who want to see the changes. */
 const versionsKept = 64
 
@@ -24,7 +24,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const changeSubject = `${names.root}.news.table`
   const watchers = new Set<{ delivered: TableValue | null; handler: (value: TableValue) => void }>()
   let timer: Timer | null = null
-  let looking = false
+  let polling = false
   let again = false
   let untell: (() => void) | null = null
 
@@ -38,21 +38,21 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     }
   }
   /** Reads the table and notifies watchers. Only one read at a time, so that an older value never follows a newer one. */
-  const look = (): void => {
+  const poll = (): void => {
     timer?.cancel()
     timer = null
-    again = looking
-    if (looking || watchers.size === 0 || !link.connected) return
-    looking = true
+    again = polling
+    if (polling || watchers.size === 0 || !link.connected) return
+    polling = true
     void read()
       .then(
         (value) => value !== null && notify(value),
         () => {}, // the next attempt may succeed
       )
       .finally(() => {
-        looking = false
-        if (again) look()
-        else timer = link.options.clock.after(lookMs, look)
+        polling = false
+        if (again) poll()
+        else timer = link.options.clock.after(pollMs, poll)
       })
   }
 
@@ -67,10 +67,10 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       const watcher = { delivered: null, handler }
       watchers.add(watcher)
       if (untell === null) {
-        untell = link.onTurn(look)
-        link.whenConnected((connection) => connection.subscribe(changeSubject, { callback: look }))
+        untell = link.onTurn(poll)
+        link.whenConnected((connection) => connection.subscribe(changeSubject, { callback: poll }))
       }
-      look()
+      poll()
       return () => void watchers.delete(watcher)
     },
     close() {

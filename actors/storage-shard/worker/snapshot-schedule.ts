@@ -5,7 +5,7 @@
 //   idle      replaying the tail would take half as long as a snapshot (and `tailUs`), and there was no record for `quietMs`
 import type { Clock, Timer } from '../../../src/ports/clock.ts'
 
-const lookEveryMs = 500
+const pollEveryMs = 500
 /** Pause between two snapshots, in which waiting records and requests are served. */
 const restMs = 20
 /** Costs on a usual machine, µs. They are not measured while running, so that the time of a snapshot depends on the records alone. */
@@ -32,7 +32,7 @@ export class SnapshotSchedule {
   readonly #quietMs: number
   readonly #snapshot: (shard: number) => void
   readonly #tails = new Map<number, Tail>()
-  #look: Timer | null = null
+  #poll: Timer | null = null
   #stopped = false
 
   /**
@@ -65,7 +65,7 @@ export class SnapshotSchedule {
     if (created > 0) tail.createdMs = this.#clock.monotonicMs()
     if (tail.us < this.#tailUs) return
     tail.appliedMs = this.#clock.monotonicMs()
-    if (this.#look === null) this.#lookAfter(lookEveryMs)
+    if (this.#poll === null) this.#pollAfter(pollEveryMs)
   }
 
   /** Called when a snapshot of the current state is being written. */
@@ -83,8 +83,8 @@ export class SnapshotSchedule {
     tail.createdUs -= tail.coveredCreatedUs
     tail.snapshotUs = costOf(series)
     tail.failed = false
-    this.#look?.cancel()
-    this.#lookAfter(restMs)
+    this.#poll?.cancel()
+    this.#pollAfter(restMs)
   }
 
   /** A snapshot could not be written, because the disk is full or broken. */
@@ -95,19 +95,19 @@ export class SnapshotSchedule {
 
   stop(): void {
     this.#stopped = true
-    this.#look?.cancel()
+    this.#poll?.cancel()
   }
 
-  #lookAfter(delayMs: number): void {
+  #pollAfter(delayMs: number): void {
     if (this.#stopped) return
-    this.#look = this.#clock.after(delayMs, () => {
-      this.#look = null
-      this.#lookAround()
+    this.#poll = this.#clock.after(delayMs, () => {
+      this.#poll = null
+      this.#checkForChanges()
     })
   }
 
   /** Requests one snapshot at a time. One that was refused is requested again after those of the other shards. */
-  #lookAround(): void {
+  #checkForChanges(): void {
     const now = this.#clock.monotonicMs()
     let waiting = false
     for (const [shard, tail] of this.#tails) {
@@ -116,10 +116,10 @@ export class SnapshotSchedule {
       if (!this.#isDue(tail, now)) continue
       this.#tails.delete(shard)
       this.#tails.set(shard, tail)
-      this.#lookAfter(lookEveryMs)
+      this.#pollAfter(pollEveryMs)
       return this.#snapshot(shard)
     }
-    if (waiting) this.#lookAfter(lookEveryMs)
+    if (waiting) this.#pollAfter(pollEveryMs)
   }
 
   #isDue({ us, createdUs, snapshotUs: least, appliedMs, createdMs }: Tail, now: number): boolean {

@@ -1,20 +1,20 @@
 // Decides about the next notification to a receiver of a group, from the group's alerts and the notification log.
 import { isResolved } from '../alerts/alert.ts'
 import type { NotificationReason } from '../notification.ts'
-import type { Look } from './look.ts'
+import type { GroupSnapshot } from './group-snapshot.ts'
 import { reasonToNotify, type LastNotification } from './reason.ts'
 
-/** The result of a flush for an integration. `earlier`: settled as of the first look; later changes wait for the next flush. */
+/** The result of a flush for an integration. `earlier`: settled as of the first snapshot; later changes wait for the next flush. */
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
 /** Firing alerts that a receiver may have accepted although its answer was lost. Their resolution must be sent too. */
 export type Unsure = Readonly<{ hashes: ReadonlySet<bigint>; atMs: number }>
 
 export type DecisionView = Readonly<{
-  /** The state of the group before this peer waited for its turn; the same as `look` if it did not wait. */
-  first: Look
+  /** The state of the group before this peer waited for its turn; the same as `snapshot` if it did not wait. */
+  first: GroupSnapshot
   /** The current state of the group. */
-  look: Look
+  snapshot: GroupSnapshot
   /** The receiver's last notification, from any peer. */
   entry: LastNotification | null
   unsure: Unsure | undefined
@@ -28,36 +28,36 @@ export type Decision =
   | Readonly<{ kind: 'send'; reason: Exclude<NotificationReason, 'none'> }>
   /** The resolution is only written to the notification log, because the receiver does not want resolved alerts. */
   | Readonly<{ kind: 'record'; reason: Exclude<NotificationReason, 'none'> }>
-  /** `byOther`: another peer has notified the receiver since this one's first look. */
+  /** `byOther`: another peer has notified the receiver since this one's first snapshot. */
   | Readonly<{ kind: 'end'; outcome: Outcome; why: string; byOther: boolean }>
 
 export function decide(view: DecisionView): Decision {
-  const { first, look, entry, attempts, sendResolved } = view
+  const { first, snapshot, entry, attempts, sendResolved } = view
   const byOther = entry !== null && entry.sentAtMs > first.atMs
   const end = (outcome: Outcome, why: string): Decision => ({ kind: 'end', outcome, why, byOther })
-  const reason = reasonOf(view, look)
+  const reason = reasonOf(view, snapshot)
   if (reason === 'none')
     return end('settled', entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification')
-  // The first look may be outdated. Only a first attempt with alerts that the other peer did not know continues.
+  // The first snapshot may be outdated. Only a first attempt with alerts that the other peer did not know continues.
   if (byOther && (attempts > 0 || reason === 'all alerts resolved'))
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
-  if (first !== look && reasonOf(view, first) === 'none')
+  if (first !== snapshot && reasonOf(view, first) === 'none')
     return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
-  return { kind: !sendResolved && hashesOf(look).firing.length === 0 ? 'record' : 'send', reason }
+  return { kind: !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send', reason }
 }
 
-function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, look: Look): NotificationReason {
-  const { firing, resolved } = hashesOf(look)
-  const reason = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, nowMs: look.atMs })
+function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason {
+  const { firing, resolved } = hashesOf(snapshot)
+  const reason = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, nowMs: snapshot.atMs })
   // a later notification has replaced the one whose answer was lost
   if (reason !== 'none' || unsure === undefined || (entry !== null && entry.sentAtMs >= unsure.atMs)) return reason
   if (!resolved.some((hash) => unsure.hashes.has(hash))) return reason
   return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
 }
 
-export function hashesOf(look: Look): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {
+export function hashesOf(snapshot: GroupSnapshot): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {
   const firing: bigint[] = []
   const resolved: bigint[] = []
-  for (const alert of look.notifiable) (isResolved(alert, look.atMs) ? resolved : firing).push(alert.identity.hash)
+  for (const alert of snapshot.notifiable) (isResolved(alert, snapshot.atMs) ? resolved : firing).push(alert.identity.hash)
   return { firing, resolved }
 }

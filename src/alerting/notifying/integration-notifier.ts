@@ -13,7 +13,7 @@ import type { NotifiedReceiver } from '../shared-state.ts'
 import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
-import { mutedHashes, type Look } from './look.ts'
+import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import type { PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, repeatMs } from './reason.ts'
 
@@ -43,7 +43,7 @@ type Round = {
   readonly gate: Gate
   /** No attempt lasts longer. */
   readonly endMs: number
-  look: Look
+  snapshot: GroupSnapshot
   attempts: number
   /** Average wait before the next attempt. */
   retryMs: number
@@ -66,30 +66,36 @@ export class IntegrationNotifier {
 
   /**
    * Notifies a receiver of a group, and tries again after failures for as long as the next flush allows.
-   * @param first the look before this peer waited for its turn; the same as `second` if it did not wait.
-   * @param lookAgain takes a new look at the group when a busy receiver is ready
+   * @param first the snapshot before this peer waited for its turn; the same as `second` if it did not wait.
+   * @param snapshotAgain takes a new snapshot of the group when a busy receiver is ready
    */
-  async notify(group: AlertGroup, receiver: Receiver, first: Look, second: Look, lookAgain: () => Look): Promise<Outcome> {
+  async notify(
+    group: AlertGroup,
+    receiver: Receiver,
+    first: GroupSnapshot,
+    second: GroupSnapshot,
+    snapshotAgain: () => GroupSnapshot,
+  ): Promise<Outcome> {
     const { clock, metrics, log, peer, peerTimeoutMs } = this.#deps
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
-    const round: Round = { group, receiver, name, gate, endMs, look: second, attempts: 0, retryMs: firstRetryMs, problem: tooLate }
+    const round: Round = { group, receiver, name, gate, endMs, snapshot: second, attempts: 0, retryMs: firstRetryMs, problem: tooLate }
     const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
     let isCounted = false
     let place: 'outside' | 'inside' | 'refused' = 'outside'
     try {
       for (;;) {
-        const { look, attempts } = round
+        const { snapshot, attempts } = round
         // another peer may have notified the receiver while this one waited or between two attempts
         const entry = log.lookUp(group.key, name)
         const unsure = this.#unsure.get(placeOf(group, name))
-        const decision = decide({ first, look, entry, unsure, attempts, sendResolved: receiver.sendResolved, repeatIntervalMs })
+        const decision = decide({ first, snapshot, entry, unsure, attempts, sendResolved: receiver.sendResolved, repeatIntervalMs })
         if (decision.kind === 'end') {
           if (decision.outcome === 'settled') this.#unsure.delete(placeOf(group, name))
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(peer.position() * peerTimeoutMs)
-          this.#note(group, name, look, 'deduplicated', decision.why)
+          this.#note(group, name, snapshot, 'deduplicated', decision.why)
           return decision.outcome
         }
         if (!isCounted) metrics.attempted(receiver, name.groupName)
@@ -97,20 +103,20 @@ export class IntegrationNotifier {
         const { reason } = decision
         const data = reason === 'first notification' ? noData : (entry?.data ?? noData)
         if (decision.kind === 'record') {
-          await this.#keep(group, name, look, data)
-          this.#note(group, name, look, 'deduplicated', `${reason}, and send_resolved is false`)
+          await this.#keep(group, name, snapshot, data)
+          this.#note(group, name, snapshot, 'deduplicated', `${reason}, and send_resolved is false`)
           return 'settled'
         }
         if (place === 'refused') {
           if (round.problem === tooLate && gate.isLimited) round.problem = leftAlone
-          this.#note(group, name, look, 'failed', round.problem.message)
+          this.#note(group, name, snapshot, 'failed', round.problem.message)
           return this.#fail(round, failed)
         }
         if (place === 'outside') {
           const sinceMs = clock.monotonicMs()
           place = (await gate.enter(endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
           const waitedMs = clock.monotonicMs() - sinceMs
-          if (waitedMs >= staleMs) round.look = lookAgain()
+          if (waitedMs >= staleMs) round.snapshot = snapshotAgain()
           if (waitedMs > 0 || place === 'refused') continue
         }
         const result = await this.#attempt(round, reason, data)
@@ -126,9 +132,9 @@ export class IntegrationNotifier {
   /** Sends a notification through the gate of its receiver, and closes the gate if the receiver asks for a pause. */
   async #attempt(round: Round, reason: NotificationReason, data: ReceiverData): Promise<SendResult> {
     const { clock, metrics } = this.#deps
-    const { group, receiver, name, gate, look, endMs } = round
+    const { group, receiver, name, gate, snapshot, endMs } = round
     const startedMs = clock.monotonicMs()
-    const result = await this.#send(receiver, this.#notification(group, receiver, look, reason, data), endMs)
+    const result = await this.#send(receiver, this.#notification(group, receiver, snapshot, reason, data), endMs)
     round.attempts++
     metrics.requested(receiver, name.groupName, (clock.monotonicMs() - startedMs) / 1000, result.kind === 'failed')
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)
@@ -139,9 +145,9 @@ export class IntegrationNotifier {
   /** Waits before the next attempt if there is time for one. */
   async #failed(round: Round, result: Extract<SendResult, { kind: 'failed' }>): Promise<Outcome | 'again'> {
     const { clock, random, logger } = this.#deps
-    const { group, receiver, name, look, endMs, attempts, retryMs } = round
-    this.#note(group, name, look, 'failed', result.message)
-    if (result.unsure === true && receiver.sendResolved) this.#doubt(group, name, look)
+    const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
+    this.#note(group, name, snapshot, 'failed', result.message)
+    if (result.unsure === true && receiver.sendResolved) this.#doubt(group, name, snapshot)
     const isKnown = result.message === round.problem.message
     round.problem = result
     if (!result.retry) return this.#fail(round, `${failed}: another attempt would not help`)
@@ -166,58 +172,64 @@ export class IntegrationNotifier {
     return 'failed'
   }
 
-  #note(group: AlertGroup, name: NotifiedReceiver, look: Look, kind: 'sent' | 'deduplicated' | 'failed', why: string): void {
+  #note(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot, kind: 'sent' | 'deduplicated' | 'failed', why: string): void {
     const { clock, decisions } = this.#deps
-    const alerts = look.notifiable.map(({ identity }) => identity)
+    const alerts = snapshot.notifiable.map(({ identity }) => identity)
     decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
   }
 
-  #keep({ key, route }: AlertGroup, receiver: NotifiedReceiver, look: Look, data: ReceiverData): Promise<void> {
+  #keep({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
-    const { firing, resolved } = hashesOf(look)
+    const { firing, resolved } = hashesOf(snapshot)
     const entry = {
       groupKey: key,
       receiver,
       firing: BigUint64Array.from(firing),
       resolved: BigUint64Array.from(resolved),
       data,
-      ...(mutedInLog && { muted: mutedHashes(look) }),
+      ...(mutedInLog && { muted: mutedHashes(snapshot) }),
     }
     return log.record(entry, logKeepMs(route, log.retentionMs))
   }
 
-  async #sent({ group, receiver, name, look, attempts }: Round, reason: NotificationReason, data: ReceiverData): Promise<Outcome> {
+  async #sent({ group, receiver, name, snapshot, attempts }: Round, reason: NotificationReason, data: ReceiverData): Promise<Outcome> {
     const { events, logger } = this.#deps
-    const quiet = new Set([...look.inhibited, ...look.silenced].map(({ alert }) => alert))
+    const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     this.#unsure.delete(placeOf(group, name))
-    await this.#keep(group, name, look, data)
-    this.#note(group, name, look, 'sent', reason)
+    await this.#keep(group, name, snapshot, data)
+    this.#note(group, name, snapshot, 'sent', reason)
     events?.record(
       notified({
         group,
         groupId: events.idOf(group),
-        alerts: receiver.sendResolved ? look.notifiable : look.notifiable.filter((alert) => !isResolved(alert, look.atMs)),
+        alerts: receiver.sendResolved ? snapshot.notifiable : snapshot.notifiable.filter((alert) => !isResolved(alert, snapshot.atMs)),
         quiet: [...group.alerts()].filter(({ identity }) => quiet.has(identity)),
         reason,
         integration: name.integration,
         index: name.index,
-        atMs: look.atMs,
+        atMs: snapshot.atMs,
       }),
     )
-    logger.debug({ receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: look.notifiable.length }, 'Notify success')
+    logger.debug({ receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length }, 'Notify success')
     return 'settled'
   }
 
   /** Notes that the answer was lost, so that the receiver may have accepted these firing alerts. */
-  #doubt(group: AlertGroup, name: NotifiedReceiver, look: Look): void {
-    const { firing } = hashesOf(look)
+  #doubt(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
+    const { firing } = hashesOf(snapshot)
     const place = placeOf(group, name)
     const before = this.#unsure.get(place)?.hashes ?? []
     if (firing.length > 0) this.#unsure.set(place, { hashes: new Set([...before, ...firing]), atMs: this.#deps.clock.nowMs() })
   }
 
-  #notification(group: AlertGroup, receiver: Receiver, look: Look, reason: NotificationReason, data: ReceiverData): Notification {
-    const notifiable = look.notifiable.map((alert) => notifiedAlert(alert, look.atMs))
+  #notification(
+    group: AlertGroup,
+    receiver: Receiver,
+    snapshot: GroupSnapshot,
+    reason: NotificationReason,
+    data: ReceiverData,
+  ): Notification {
+    const notifiable = snapshot.notifiable.map((alert) => notifiedAlert(alert, snapshot.atMs))
     const alerts = Object.freeze(receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'))
     return Object.freeze({
       groupKey: group.key,
@@ -228,7 +240,7 @@ export class IntegrationNotifier {
       reason,
       externalUrl: this.#deps.externalUrl,
       data,
-      nowMs: look.atMs,
+      nowMs: snapshot.atMs,
     })
   }
 

@@ -2,8 +2,8 @@
 //
 //   settled? ─▶ look at the alerts ─▶ wait for this peer's turn ─▶ look again ─▶ each integration: news? ─▶ send, and again ─▶ notification log
 //
-// The second look prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for the next flush, at which the first peer
-// notifies first again. So a receiver is notified only if both looks have news for it.
+// The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for the next flush, at which the first peer
+// notifies first again. So a receiver is notified only if both snapshots have news for it.
 import { messageOf } from '../../base/errors.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../events/event-data.ts'
@@ -11,7 +11,7 @@ import type { Receiver } from '../notification.ts'
 import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { Ending } from './ending.ts'
-import { lookAt, mutedHashes, timeMute, type Look, type Muting } from './look.ts'
+import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 import type { PipelineDependencies } from './dependencies.ts'
 import { logKeepMs } from './reason.ts'
 import { nameOf, IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
@@ -81,20 +81,20 @@ export class Pipeline {
     group.flushes++
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
-    const first = this.#look(group)
+    const first = this.#snapshot(group)
     let second = first
     if (first.notifiable.length > 0 && peer.position() > 0) {
       const identities = first.notifiable.map(({ identity }) => identity)
       decisions.note(group.key, 'waiting', first.atMs, identities, `peer ${peer.position() + 1} of ${peer.members().length}`)
       await this.#ending.sleep(peer.position() * peerTimeoutMs)
       if (this.#ending.isLeaving) return
-      second = this.#look(group)
+      second = this.#snapshot(group)
     }
     const isQuiet = first.notifiable.length === 0 || second.notifiable.length === 0
-    const lookAgain = (): Look => this.#look(group)
+    const snapshotAgain = (): GroupSnapshot => this.#snapshot(group)
     const outcomes = isQuiet
       ? []
-      : await Promise.all(this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, lookAgain)))
+      : await Promise.all(this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
     if (outcomes.includes('failed')) return
     const settled = isQuiet || outcomes.includes('earlier') ? first.resolved : second.resolved
@@ -136,30 +136,30 @@ export class Pipeline {
     return this.#options.receivers.get(route.receiver) ?? []
   }
 
-  /** Takes a look at the group, and records which alerts are muted and why. */
-  #look(group: AlertGroup): Look {
+  /** Takes a snapshot of the group, and records which alerts are muted and why. */
+  #snapshot(group: AlertGroup): GroupSnapshot {
     const { clock, decisions, events, metrics } = this.#deps
-    const look = lookAt(group, this.#options, clock.nowMs())
+    const snapshot = snapshotOf(group, this.#options, clock.nowMs())
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
-        decisions.note(group.key, kind, look.atMs, same.map(([alert]) => alert), why) // prettier-ignore
+        decisions.note(group.key, kind, snapshot.atMs, same.map(([alert]) => alert), why) // prettier-ignore
       }
     }
-    noteEach('inhibited', look.inhibited.map(({ alert, by }) => [alert, by.source.fingerprint])) // prettier-ignore
-    noteEach('silenced', look.silenced.map(({ alert, by }) => [alert, by.join(', ')])) // prettier-ignore
-    if (look.muted.length > 0) decisions.note(group.key, 'muted', look.atMs, look.muted, look.mutedBy.join(', '))
+    noteEach('inhibited', snapshot.inhibited.map(({ alert, by }) => [alert, by.source.fingerprint])) // prettier-ignore
+    noteEach('silenced', snapshot.silenced.map(({ alert, by }) => [alert, by.join(', ')])) // prettier-ignore
+    if (snapshot.muted.length > 0) decisions.note(group.key, 'muted', snapshot.atMs, snapshot.muted, snapshot.mutedBy.join(', '))
     if (events !== null) {
-      for (const { alert, by } of look.inhibited) events.record(inhibitionMutedAlert(by, alert))
-      for (const { alert, by } of look.silenced) {
+      for (const { alert, by } of snapshot.inhibited) events.record(inhibitionMutedAlert(by, alert))
+      for (const { alert, by } of snapshot.silenced) {
         for (const silence of by.map((id) => this.#options.silences.get(id)))
           if (silence !== null) events.record(silenceMutedAlert(silence, alert))
       }
     }
-    metrics.suppressed('inhibition', look.inhibited.length)
-    metrics.suppressed('silence', look.silenced.length)
-    metrics.suppressed(look.muteReason, look.muted.length)
-    const quiet = [...look.inhibited.map(({ alert }) => alert), ...look.silenced.map(({ alert }) => alert), ...look.muted]
-    group.processed(new Set(quiet), look.mutedBy)
-    return look
+    metrics.suppressed('inhibition', snapshot.inhibited.length)
+    metrics.suppressed('silence', snapshot.silenced.length)
+    metrics.suppressed(snapshot.muteReason, snapshot.muted.length)
+    const quiet = [...snapshot.inhibited.map(({ alert }) => alert), ...snapshot.silenced.map(({ alert }) => alert), ...snapshot.muted]
+    group.processed(new Set(quiet), snapshot.mutedBy)
+    return snapshot
   }
 }

@@ -42,7 +42,7 @@ export class Asker {
         if (asked.has(node)) continue
         asked.add(node)
         asking.push(
-          this.#askAgain(node, () => this.#look(node)),
+          this.#askAgain(node, () => this.#poll(node)),
           this.#askAgain(node, () => this.#ask(node)),
         )
       }
@@ -59,7 +59,7 @@ export class Asker {
     }
   }
 
-  async #look(node: Program): Promise<void> {
+  async #poll(node: Program): Promise<void> {
     const nowMs = Date.now()
     const { cutOff, recordsKept } = await clusterStatus(node.url)
     if (!cutOff && recordsKept === 0) this.#storedMs.set(node.url, nowMs)

@@ -73,7 +73,7 @@ export type MemberStorageDependencies = Readonly<{
 const copyBytesPerSecond = 50_000_000
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
-const lookDeadlineMs = 3_000
+const viewDeadlineMs = 3_000
 /** A node that has been unresponsive for longer has missed a heartbeat. Nodes send one per second. */
 const heartbeatDueMs = 1_100
 const orderDeadlineMs = 600_000
@@ -157,7 +157,7 @@ export class MemberStorage implements HivePart {
 
   async openLog(): Promise<HiveLog> {
     const { log, disk, dataDirectory, logger, membership, clock } = this.#deps
-    const looks = await Promise.allSettled(
+    const results = await Promise.allSettled(
       this.#deps.membership.table.rows.map(async (_, shard) => {
         await this.#log.refresh(shard)
         const row = membership.table.rows[shard]!
@@ -179,7 +179,7 @@ export class MemberStorage implements HivePart {
       logger,
     })
     this.#log.keepIn(this.#spool, this.#received)
-    const failed = looks.find((look) => look.status === 'rejected')
+    const failed = results.find((result) => result.status === 'rejected')
     if (failed !== undefined)
       logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
     return this.#log
@@ -264,7 +264,7 @@ export class MemberStorage implements HivePart {
     const { nodes, revision } = membership.table
     const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
     const views = await Promise.allSettled(
-      others.map(async ({ number }) => (await this.#peers.ask(number, { kind: 'look', shards: [], revision }, lookDeadlineMs)) as PeerView),
+      others.map(async ({ number }) => (await this.#peers.ask(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView),
     )
     const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
     for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))

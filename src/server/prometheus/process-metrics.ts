@@ -7,7 +7,7 @@ import { networkBytes, openFiles, openFilesMax, virtualBytes, virtualBytesMax } 
 export type BuildNames = Readonly<{ version: string; revision: string; branch: string }>
 
 /** Interval of the timer that measures how late the event loop is. It is long, because waking up is most of what an idle process does. */
-const lookEveryMs = 1000
+const pollEveryMs = 1000
 
 /** @param program the program's name for its build information: the first word of `prometheus_build_info`. */
 export function processMetrics(
@@ -17,9 +17,9 @@ export function processMetrics(
 ): () => MetricFamily[] {
   const filesMax = openFilesMax()
   const virtualMax = virtualBytesMax()
-  const delay = monitorEventLoopDelay({ resolution: lookEveryMs })
+  const delay = monitorEventLoopDelay({ resolution: pollEveryMs })
   // Node measures the time between two calls of the timer
-  const late = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - lookEveryMs / 1000)
+  const late = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - pollEveryMs / 1000)
   delay.enable()
   return () => {
     const usage = process.cpuUsage()

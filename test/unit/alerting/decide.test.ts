@@ -4,7 +4,7 @@ import { decide } from '../../../src/alerting/notifying/decide.ts'
 
 const atMs = 1_000_000
 /** Alerts by number: positive ones fire, negative ones have ended. */
-const look = (alerts, ms = atMs) => ({
+const snapshot = (alerts, ms = atMs) => ({
   atMs: ms,
   notifiable: alerts.map((alert) => ({ identity: { hash: BigInt(Math.abs(alert)) }, endsAt: { ms: alert > 0 ? ms + 1 : ms - 1 } })),
 })
@@ -31,8 +31,8 @@ it.each([
   [null, [-2], { unsure: { hashes: new Set([2n]), atMs: 10 } }, 'send: all alerts resolved'],
   [null, [-3], { unsure: { hashes: new Set([2n]), atMs: 10 } }, 'settled'],
 ])('log %j, alerts %j, %o: %s', (entry, alerts, differences, expected) => {
-  const now = look(alerts)
-  const view = { first: now, look: now, entry: entry && log(entry), attempts: 0, sendResolved: true, repeatIntervalMs: 10 * atMs }
+  const now = snapshot(alerts)
+  const view = { first: now, snapshot: now, entry: entry && log(entry), attempts: 0, sendResolved: true, repeatIntervalMs: 10 * atMs }
   expect(textOf(decide({ ...view, ...differences }))).toBe(expected)
 })
 
@@ -44,7 +44,7 @@ it.each([
   [[1], [1, 2], [1, 2], 1, 'failed by another peer'],
   [[1], [-1], [-1], 0, 'failed by another peer'],
 ])('another peer told %j, first %j, now %j, %i attempts: %s', (entry, first, now, attempts, expected) => {
-  const view = { first: look(first), look: look(now, later), entry: log(entry, atMs + 1), attempts, sendResolved: true }
+  const view = { first: snapshot(first), snapshot: snapshot(now, later), entry: log(entry, atMs + 1), attempts, sendResolved: true }
   expect(textOf(decide({ ...view, repeatIntervalMs: 10 * atMs }))).toBe(expected)
 })
 

@@ -25,13 +25,13 @@ it('leaves a server that stays behind', async () => {
       publish: () => consumers === 5 && queueMicrotask(() => hear(null, record)),
     },
   }
-  const look = async () => ({ first: 1, end: 1 })
+  const fetchEnds = async () => ({ first: 1, end: 1 })
   const feed = new Feed({
     link,
     stream: 'log',
     from: 1,
     inbox: 'i',
-    look,
+    fetchEnds,
     end: () => 1,
     handler: ({ offset }) => seen.push(offset),
     failed: expect.fail,

@@ -43,7 +43,7 @@ function hive({
     if (!mayMissWrites && !world.failing.has(node) && !world.unreached.has(node)) return shards.map((shard) => `${shard} of ${node}`)
     throw new PromhiveError('UNAVAILABLE', `node ${node} is away`, world.unreached.has(node) ? { node } : {})
   }
-  const look = (node, shards) => {
+  const poll = (node, shards) => {
     if (world.unreached.has(node)) throw new PromhiveError('UNAVAILABLE', 'no answer')
     const isPartitioned = world.cutOff.has(node)
     const isLost = shards.map((shard) => logLost.includes(shard))
@@ -72,12 +72,12 @@ function hive({
     ask: async (operation, _, about) => ask(1, operation.name, about),
     written: () => 0,
     probe: async () => {},
-    look: async (shards) => look(1, shards),
+    view: async (shards) => poll(1, shards),
   }
   const peers = {
     ask: async (node, request) => {
       if (request.kind === 'ping') return world.unreached.has(node) ? new Promise(() => {}) : 0
-      return request.kind === 'look' ? look(node, request.shards) : ask(node, request.operation, request)
+      return request.kind === 'look' ? poll(node, request.shards) : ask(node, request.operation, request)
     },
   }
   const holders = new HiveHolders({ membership, own, peers, clock })

@@ -68,10 +68,10 @@ function sender(ready, stored = null) {
 
 it('takes over, hands over, and keeps how far it has come', async () => {
   const { sender: one, at, membership } = sender([1, 2])
-  await one.look()
+  await one.poll()
   expect(decodeSent(at.stored).owner).toBe(1)
   membership.table = { ...membership.table, rows: [{ ready: [2, 1], learning: [] }] }
-  await one.look()
+  await one.poll()
   expect(decodeSent(at.stored).owner).toBe(0)
   await one.stop()
   expect(at.kept).toEqual(at.stored)
@@ -79,12 +79,12 @@ it('takes over, hands over, and keeps how far it has come', async () => {
 
 it('waits for a node that still sends, but not for ever', async () => {
   const { sender: one, clock, at } = sender([1, 2], encodeSent({ owner: 2, endpoints: new Map() }))
-  await one.look()
+  await one.poll()
   await clock.advance(29_000)
-  await one.look()
+  await one.poll()
   expect(decodeSent(at.stored).owner).toBe(2)
   await clock.advance(2_000)
-  await one.look()
+  await one.poll()
   expect(decodeSent(at.stored).owner).toBe(1)
   await one.stop()
 })

@@ -14,7 +14,7 @@ import { silenceState, type Silences } from '../shared-state.ts'
 /** Everything that can mute alerts. */
 export type Muting = Readonly<{ inhibitor: Inhibitor; intervals: TimeIntervals; silences: Pick<Silences, 'matching' | 'get'> }>
 
-export type Look = Readonly<{
+export type GroupSnapshot = Readonly<{
   atMs: number
   /** Alerts to notify of, in their order. Whether one is resolved is decided only here, so that it does not change while notifications are sent. */
   notifiable: readonly Alert[]
@@ -30,11 +30,11 @@ export type Look = Readonly<{
 }>
 
 /** Hashes of the alerts that nobody is notified of, sorted, so that the same alerts are the same bytes. */
-export function mutedHashes({ inhibited, silenced, muted }: Look): BigUint64Array {
+export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigUint64Array {
   return BigUint64Array.from([...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash))).sort()
 }
 
-export function lookAt(group: AlertGroup, { inhibitor, intervals, silences }: Muting, nowMs: number): Look {
+export function snapshotOf(group: AlertGroup, { inhibitor, intervals, silences }: Muting, nowMs: number): GroupSnapshot {
   const alerts = [...group.alerts()].sort(compareAlerts)
   const inhibited: { alert: AlertIdentity; by: Inhibition }[] = []
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
