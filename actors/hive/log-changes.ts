@@ -40,8 +40,8 @@ export type LogChangesDependencies = Readonly<{
 
 type Waited = Readonly<{ polls: number; waitedMs: number }>
 /** `isBefore`: the table names its node before this one. */
-type OtherPlace = ReplicaPosition & Readonly<{ isBefore: boolean }>
-type Others = Readonly<{ places: readonly OtherPlace[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
+type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
+type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
 
 const pollEveryMs = 1_000
 /** Servers that have just started may not know all their streams yet. */
@@ -60,7 +60,7 @@ export class LogChanges {
     this.#deps = deps
   }
 
-  /** Resolves with the place where the replica continues, or null if it must be replaced. */
+  /** Resolves with the position where the replica continues, or null if it must be replaced. */
   async continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
@@ -95,20 +95,20 @@ export class LogChanges {
     }
     if (polls === 0) return undefined
     const others = await this.#others(shard, row)
-    const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.places] : others.places)
+    const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.positions] : others.positions)
     if (isThere && first === replica.log) return replica
     if (polls < pollsMin) return undefined
-    if (isThere && others.places.some((one) => one.log === first)) {
+    if (isThere && others.positions.some((one) => one.log === first)) {
       renew(shard)
       return null
     }
     // of the nodes with the most records, the one that the table names first begins the log
-    const isBehind = others.places.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
+    const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
     const isWaiting = (others.isUnresponsive && waitedMs < unresponsiveMsMax) || (isBehind && waitedMs < idleMsMax)
     // If no node with an in-sync replica returns, a replica that was to be replaced is the best one left. A partial replica may not begin a log: in-sync replicas that
     // return later would be dropped, and the records from before its beginning would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
-    const isLeft = row.ready.includes(membership.number) || (!isPartial && others.places.length === 0 && waitedMs > lostMs)
+    const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
     // the new log does not have the records that this replica begins it with
     if (!(await save(shard)) && waitedMs < 2 * idleMsMax) return undefined
@@ -150,9 +150,9 @@ export class LogChanges {
   }
 
   /** Whether the current log reaches as far as each of its replicas, and still has the next record for each. */
-  async #isThere(shard: number, log: number, places: readonly ReplicaPosition[]): Promise<boolean> {
+  async #isThere(shard: number, log: number, positions: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
-    const offsets = places.flatMap((one) => (one.log === log ? [one.offset] : []))
+    const offsets = positions.flatMap((one) => (one.log === log ? [one.offset] : []))
     return (
       end >= Math.max(log - 1, largest(offsets)) && offsets.every((offset) => first <= offset + 1) && (await this.#deps.log.isThere(shard))
     )
@@ -162,23 +162,23 @@ export class LogChanges {
   async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, ask } = this.#deps
     const { number, table } = membership
-    const places: OtherPlace[] = []
+    const positions: OtherPosition[] = []
     const offsets = new Map<number, number>()
     let isUnresponsive = false
     const poll = async (node: number): Promise<void> => {
       const view = (await ask(node, { kind: 'look', shards: [shard], revision: table.revision }, askMs)) as PeerView
-      const place = view.places?.[0]
-      if (place !== undefined && place !== null) offsets.set(node, place.offset)
+      const position = view.places?.[0]
+      if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return
       // a node that has just started may not have opened its replica yet; older versions do not say
-      if (place === null) isUnresponsive = true
-      else if (place !== undefined) places.push({ ...place, isBefore: ready.indexOf(node) < ready.indexOf(number) })
+      if (position === null) isUnresponsive = true
+      else if (position !== undefined) positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
     const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
     const nodes = [...new Set([...ready, ...partial, ...living])].filter((node) => node !== number)
     const polls = await Promise.allSettled(nodes.map(poll))
     return {
-      places,
+      positions,
       offsets,
       isUnresponsive: isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
     }

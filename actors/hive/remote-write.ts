@@ -7,15 +7,15 @@ import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../remote-write/manager.ts'
 import { RemoteWriteMetrics } from '../remote-write/metrics.ts'
-import { PlacesFile, type PlacesKeeper } from '../remote-write/places-file.ts'
+import { PositionsFile, type PositionStore } from '../remote-write/positions-file.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
-import { encodeSent } from './sent-places.ts'
+import { encodeSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
 
 export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
   Readonly<{
     sent: (shard: number) => VersionedValue
-    remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'places' | 'bounds'>
+    remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
     /** Metadata of the targets of all nodes. */
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
@@ -27,7 +27,7 @@ const metadataEveryMs = 5_000
 export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
-  readonly #file: PlacesFile
+  readonly #file: PositionsFile
   /** Sends metadata, and no shard's samples. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
@@ -39,9 +39,9 @@ export class HiveRemoteWrite {
     this.#deps = deps
     const { disk, dataDirectory, logger, metrics } = deps.remoteWrite
     this.#metrics = metrics instanceof RemoteWriteMetrics ? metrics : new RemoteWriteMetrics(metrics)
-    this.#file = new PlacesFile(disk, dataDirectory, logger)
+    this.#file = new PositionsFile(disk, dataDirectory, logger)
     const announced = (): Promise<Base> => Promise.reject(new Error('BUG: there is no shard'))
-    this.#own = new RemoteWrite({ ...deps.remoteWrite, metrics: this.#metrics, log: noLog, places: noPlaces, announced })
+    this.#own = new RemoteWrite({ ...deps.remoteWrite, metrics: this.#metrics, log: noLog, positions: noPositions, announced })
   }
 
   async apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
@@ -138,7 +138,7 @@ const noLog: RetainedLog = {
   endsAtOpen: [], bytes: 0, segment: 0, pollMs: Infinity,
   read: nothing, end: () => 0, first: () => 1, keepFrom: () => Promise.resolve(),
 } // prettier-ignore
-const noPlaces: PlacesKeeper = {
+const noPositions: PositionStore = {
   read: () => new Map(), write: (endpoints) => Promise.resolve(endpoints), note: () => {}, forget: () => {}, bases: () => [],
   readBase: () => null, writeBase: () => Promise.resolve(), baseTakenMs: () => 0, removeBase: () => {}, clear: () => {}, close: () => {},
 } // prettier-ignore

@@ -118,7 +118,7 @@ export class ReplicaResponder implements OwnReplicas {
       isCutOff: isPartitioned,
       ends: found.map(({ end }) => end),
       ...(here !== undefined && { here }),
-      places: shards.map((shard) => workers.placeOf(shard)),
+      places: shards.map((shard) => workers.positionOf(shard)),
       applied: shards.map((shard) => hiveLog.appliedTo(shard)),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),

@@ -88,7 +88,7 @@ export class ShardReplicas {
   /** Whether this node has a replica of the log that is in use. */
   isInUse(shard: number): boolean {
     const { membership, workers } = this.#deps
-    return workers.holds(shard) && workers.placeOf(shard)?.log === logOf(membership.table.rows[shard]!)
+    return workers.holds(shard) && workers.positionOf(shard)?.log === logOf(membership.table.rows[shard]!)
   }
 
   /** Whether a replica is being made or dropped, and cannot answer queries. */
@@ -170,7 +170,7 @@ export class ShardReplicas {
       case 'makingPartial':
         return this.#makePartial(shard)
       case 'givingWay':
-        return this.#giveWay(shard)
+        return this.#dropPartial(shard)
       case 'dropping':
         return this.#dropSpare(shard)
     }
@@ -187,11 +187,11 @@ export class ShardReplicas {
   }
 
   /** Gives the partial replica up as soon as an in-sync one answers. */
-  async #giveWay(shard: number): Promise<void> {
+  async #dropPartial(shard: number): Promise<void> {
     const { membership, clock, logger } = this.#deps
     if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(retryMs)
     logger.info({ shard }, 'A node with a whole copy of a shard answers again')
-    await membership.giveWay(shard)
+    await membership.dropPartial(shard)
   }
 
   /** Reports in the table that this node has no more samples of a lost log, which others wait for. */
@@ -212,7 +212,7 @@ export class ShardReplicas {
     const { membership, peers, hiveLog, workers } = this.#deps
     const { end } = await hiveLog.refresh(shard)
     // for a lost log, the servers answer that it is empty
-    const offset = Math.max(end, workers.placeOf(shard)?.offset ?? 0)
+    const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
     const about = { shards: [shard], offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
       const question = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
@@ -279,15 +279,15 @@ export class ShardReplicas {
     const { membership, workers, handOver, logger } = this.#deps
     while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(retryMs)
     await membership.demote(shard)
-    const place = workers.placeOf(shard)
-    if (place === null) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is not open yet`, { shard })
+    const position = workers.positionOf(shard)
+    if (position === null) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is not open yet`, { shard })
     const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
-    const offset = Math.min(sharedUntil(membership.table.rows[shard]!, place), diverged?.from ?? Infinity)
-    if (offset < place.offset) {
+    const offset = Math.min(sharedUntil(membership.table.rows[shard]!, position), diverged?.from ?? Infinity)
+    if (offset < position.offset) {
       const { samples, fromMs, toMs: newestMs } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
       if (this.#stopped) return
-      const had = { offset: place.offset, newestMs, isTorn: this.#deps.isTorn(shard, place.offset) }
-      await membership.changeLogs!(shard, (row) => withReturned(row, place.log, had))
+      const had = { offset: position.offset, newestMs, isTorn: this.#deps.isTorn(shard, position.offset) }
+      await membership.changeLogs!(shard, (row) => withReturned(row, position.log, had))
       if (diverged !== null) await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
       const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
       logger.info({ shard, samples, from }, 'Samples that only this copy of a shard had are in the log of the hive now')

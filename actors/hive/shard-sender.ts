@@ -13,13 +13,13 @@ import type { PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { leaderOf, type Membership } from '../membership/membership.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../remote-write/manager.ts'
-import type { PlacesFile } from '../remote-write/places-file.ts'
+import type { PositionsFile } from '../remote-write/positions-file.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { HiveLog } from './hive-log.ts'
 import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
-import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPlaces, type Sent, type Taken } from './sent-places.ts'
+import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
 
 export type ShardSenderDependencies = Readonly<{
   shard: number
@@ -29,9 +29,9 @@ export type ShardSenderDependencies = Readonly<{
   log: SharedLog
   hiveLog: HiveLog
   value: VersionedValue
-  file: PlacesFile
+  file: PositionsFile
   ask: (node: number, request: PeerRequest, timeoutMs: number) => Promise<unknown>
-  remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'places' | 'bounds'>
+  remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
 }>
 
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
@@ -55,7 +55,7 @@ type State =
   | Readonly<{ kind: 'standingBy'; keptMs: number }>
   /** This node is the leader of the shard, but another node may still be sending. */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
-  | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; places: SentPlaces; log: SentLog }>
+  | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
   /** This node has no replica of the shard. */
   | Readonly<{ kind: 'away'; sinceMs: number }>
 
@@ -112,7 +112,7 @@ export class ShardSender {
 
   /** How far the shard is sent, as far as this node knows. */
   get known(): Sent | null {
-    return this.#state.kind === 'sending' ? this.#state.places.taken : (this.#untold ?? this.#heard)
+    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#untold ?? this.#heard)
   }
 
   /** Takes over, hands over or stands by, whichever is due. Never rejects. */
@@ -158,7 +158,9 @@ export class ShardSender {
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
     const nowMs = remoteWrite.clock.monotonicMs()
-    switch (nextStep({ isSending, isLost: isSending && state.places.isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })) {
+    switch (
+      nextStep({ isSending, isLost: isSending && state.positions.isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
+    ) {
       case 'stay':
         // another node may continue while this one has no contact
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
@@ -211,8 +213,8 @@ export class ShardSender {
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
     const onLost = (): void => void this.poll()
-    const places = await SentPlaces.take({ shard, node: membership.number, value, file, clock, onLost }, sent)
-    if (places === null) return
+    const positions = await SentPositions.take({ shard, node: membership.number, value, file, clock, onLost }, sent)
+    if (positions === null) return
     this.#untold = null
     const stored: StoredRecordsDependencies = {
       since: (offset) => workers.askOwner(shard, operations.since, { shard, offset }),
@@ -228,11 +230,11 @@ export class ShardSender {
     const sender = new RemoteWrite({
       ...remoteWrite,
       log: own,
-      places,
+      positions,
       announced: () => this.#announced(),
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
     })
-    this.#state = { kind: 'sending', remoteWrite: sender, places, log: own }
+    this.#state = { kind: 'sending', remoteWrite: sender, positions, log: own }
     try {
       await sender.apply(this.#config.options, this.#config.externalLabels)
     } catch (thrown) {
@@ -260,15 +262,15 @@ export class ShardSender {
 
   async #handOver(): Promise<void> {
     if (this.#state.kind !== 'sending') return
-    const { places, remoteWrite: sender, log } = this.#state
+    const { positions, remoteWrite: sender, log } = this.#state
     const { membership, remoteWrite } = this.#deps
-    const isOver = places.isLost || membership.isPartitioned
+    const isOver = positions.isLost || membership.isPartitioned
     await sender.stop(isOver ? 0 : Math.min(handOverMsMax / 2, remoteWrite.flushDeadlineMs))
     sender.leave()
     log.close()
-    if (isOver) this.#untold = places.taken
-    else await places.release()
-    this.#heard = places.taken
+    if (isOver) this.#untold = positions.taken
+    else await positions.release()
+    this.#heard = positions.taken
     this.#state = { kind: 'standingBy', keptMs: -Infinity }
   }
 

@@ -29,8 +29,8 @@ const warnAfterMs = 10_000
 /** How late spooled samples may reach their shard. When the servers are down for longer, samples are lost. */
 const lateWindowMs = 7 * 86_400_000
 
-/** One shard's place in the spool. */
-type Place = {
+/** One shard's position in the spool. */
+type ShardPosition = {
   /** The last record that the servers have taken, and the last one that a replica has applied. */
   sent: number
   applied: number
@@ -56,7 +56,7 @@ async function lastOf(log: Log, shard: number): Promise<RecordId | null> {
 
 export class Spool {
   readonly #deps: SpoolDependencies
-  readonly #places: readonly Place[]
+  readonly #positions: readonly ShardPosition[]
   readonly #sending = new Set<number>()
   /** Why the servers took no record last. */
   #why = ''
@@ -67,7 +67,7 @@ export class Spool {
   constructor(deps: SpoolDependencies) {
     this.#deps = deps
     const { log, shards } = deps
-    this.#places = Array.from({ length: shards }, (_, shard) => {
+    this.#positions = Array.from({ length: shards }, (_, shard) => {
       const before = log.first(shard) - 1
       return { sent: before, applied: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, shard) }
     })
@@ -76,25 +76,25 @@ export class Spool {
 
   /** Whether spooled records of a shard are still to be sent: newer ones must follow them. */
   holds(shard: number): boolean {
-    return this.#places[shard]!.coming > 0 || this.#waits(shard)
+    return this.#positions[shard]!.coming > 0 || this.#waits(shard)
   }
 
   #waits(shard: number): boolean {
-    return this.#places[shard]!.sent < this.#deps.log.end(shard)
+    return this.#positions[shard]!.sent < this.#deps.log.end(shard)
   }
 
   /** Whether replicas have applied all that was spooled of a shard. */
   isSettled(shard: number): boolean {
-    return this.#places[shard]!.applied === this.#deps.log.end(shard)
+    return this.#positions[shard]!.applied === this.#deps.log.end(shard)
   }
 
   get isEmpty(): boolean {
-    return !this.#places.some((_, shard) => this.#waits(shard))
+    return !this.#positions.some((_, shard) => this.#waits(shard))
   }
 
   /** How many spooled records are still to be sent. */
   get records(): number {
-    return this.#places.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
+    return this.#positions.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
   }
 
   /** @param taken offset of a record that the servers have taken: it is spooled in case they lose it. */
@@ -108,50 +108,50 @@ export class Spool {
     if (bytes() > bytesMax) return { kind: 'full', why: `the servers of the hive are away, and ${bytes()} bytes wait for them` }
     // other nodes continue to write, so the samples of this record will arrive late
     markSpooled(record, lateWindowMs)
-    const place = this.#places[shard]!
-    const { turn } = place
-    if (taken === null) place.coming++
+    const position = this.#positions[shard]!
+    const { turn } = position
+    if (taken === null) position.coming++
     const outcome = await log.append(shard, record, id)
-    if (taken === null) place.coming--
+    if (taken === null) position.coming--
     if (outcome.kind !== 'ok') return outcome
-    if (taken !== null && place.turn === turn && place.sent === outcome.offset - 1) {
-      place.sent = outcome.offset
-      place.taken.push({ spoolOffset: outcome.offset, offset: taken })
+    if (taken !== null && position.turn === turn && position.sent === outcome.offset - 1) {
+      position.sent = outcome.offset
+      position.taken.push({ spoolOffset: outcome.offset, offset: taken })
     } else {
       this.#warnLater()
       this.#begin(shard)
     }
     await this.#deps.show(shard)
-    place.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
+    position.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
     return outcome
   }
 
   /** The last acknowledged record of a shard, unless replicas have applied all. */
   async newest(shard: number): Promise<RecordId | null> {
-    return this.isSettled(shard) ? null : this.#places[shard]!.newest
+    return this.isSettled(shard) ? null : this.#positions[shard]!.newest
   }
 
   /** The records after an offset of the spool that no replica has applied. */
   unapplied(shard: number, after: number): AsyncIterable<LogRecord> {
-    return this.#deps.log.read(shard, Math.max(after, this.#places[shard]!.applied) + 1)
+    return this.#deps.log.read(shard, Math.max(after, this.#positions[shard]!.applied) + 1)
   }
 
   /** A replica has applied this record of the shared log, and all before it. */
   applied(shard: number, offset: number): void {
-    const place = this.#places[shard]!
-    const { taken } = place
+    const position = this.#positions[shard]!
+    const { taken } = position
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
-    place.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
-    this.#deps.log.trim(shard, place.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
+    position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
+    this.#deps.log.trim(shard, position.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
   }
 
   /** The servers have lost the log of a shard: records that no replica has applied are sent to the new one. */
   again(shard: number): void {
-    const place = this.#places[shard]!
-    place.sent = place.applied
-    place.taken = []
-    place.turn++
+    const position = this.#positions[shard]!
+    position.sent = position.applied
+    position.taken = []
+    position.turn++
     if (this.#waits(shard)) this.#begin(shard)
   }
 
@@ -183,12 +183,12 @@ export class Spool {
 
   async #send(shard: number): Promise<void> {
     const { log, send, clock } = this.#deps
-    const place = this.#places[shard]!
+    const position = this.#positions[shard]!
     while (this.#waits(shard)) {
-      const { turn } = place
-      for await (const { offset, bytes, publisher, sequence } of log.read(shard, place.sent + 1)) {
+      const { turn } = position
+      for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
         let taken: number | null = null
-        while (taken === null && place.turn === turn) {
+        while (taken === null && position.turn === turn) {
           if (this.#stopped) return
           const outcome = await send(shard, bytes, { publisher, sequence })
           if (outcome.kind === 'ok') taken = outcome.offset
@@ -199,9 +199,9 @@ export class Spool {
           }
         }
         // the log was replaced in the meantime: all stored records are sent again
-        if (place.turn !== turn) break
-        place.sent = offset
-        place.taken.push({ spoolOffset: offset, offset: taken! })
+        if (position.turn !== turn) break
+        position.sent = offset
+        position.taken.push({ spoolOffset: offset, offset: taken! })
       }
     }
   }

@@ -36,18 +36,18 @@ export async function collectWindow(
   const found: string[] = []
   for (const [node, shards] of sharesOf(membership, startMs)) {
     const request: WindowRequest = { kind: 'window', shards, startMs, endMs }
-    const place = `${directory}/${node}`
+    const target = `${directory}/${node}`
     let files: FileTransfer['files']
     if (node === membership.number) {
       const transfer = await own.window(request)
-      own.take(transfer.copy, place)
+      own.take(transfer.copy, target)
       files = transfer.files
     } else {
       const transfer = (await peers.ask(node, request, deadlineMs)) as FileTransfer | null | undefined
       // nodes with an older version do not know this request
       if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
       try {
-        await fetcher.fetchGiven(node, transfer, place)
+        await fetcher.fetchGiven(node, transfer, target)
       } finally {
         await peers.ask(node, { kind: 'release', copy: transfer.copy }, deadlineMs).catch(() => {})
       }

@@ -73,5 +73,5 @@ export interface Membership {
   /** Called when this node's replica of a shard lacks records that the log no longer contains, so that it must be replaced. Resolves when the table contains this. */
   demote(shard: number): Promise<void>
   /** Called when a node with an in-sync replica of the shard answers again, so that this one drops its partial replica. */
-  giveWay(shard: number): Promise<void>
+  dropPartial(shard: number): Promise<void>
 }

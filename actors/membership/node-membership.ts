@@ -207,7 +207,7 @@ export class NodeMembership implements Membership {
     )
   }
 
-  giveWay(shard: number): Promise<void> {
+  dropPartial(shard: number): Promise<void> {
     const { number } = this
     return this.#changeRow(shard, (row) => (row.partial?.includes(number) === true ? withoutPartial(row, number) : null))
   }

@@ -21,7 +21,7 @@ import { AnnouncedSeries, type Base } from './announced.ts'
 import { ClassicSeries, type SendFloat } from './classic-series.ts'
 import { Lane } from './lane.ts'
 import { exemplarsByRef } from './exemplars.ts'
-import { later, type EndpointPlaces, type Places } from './places.ts'
+import { later, type EndpointPositions, type Positions } from './positions.ts'
 import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
 import { desiredLanes, LaneRates, ratesEveryMs } from './lane-count.ts'
 import { LogMerge, type SendableLog } from './log-merge.ts'
@@ -37,9 +37,9 @@ export type EndpointDependencies = Readonly<{
   relabel: (labels: Labels) => Labels | null
   log: SendableLog
   shards: number
-  /** For every log shard, a base before all places. */
+  /** For every log shard, a base before all positions. */
   bases: readonly Base[]
-  places: EndpointPlaces
+  positions: EndpointPositions
   client: HttpClient
   clock: Clock
   logger: Logger
@@ -49,7 +49,7 @@ export type EndpointDependencies = Readonly<{
   metadata?: Pick<SeriesMetadata, 'of' | 'since'> | undefined
   /** Whether labels contain the type and unit of series. */
   typeAndUnitLabels?: boolean
-  /** Called before a request is sent, when `places` has changed. May return a promise, which resolves to true when the request may be sent, and to false to be called again. */
+  /** Called before a request is sent, when `positions` has changed. May return a promise, which resolves to true when the request may be sent, and to false to be called again. */
   onSend: () => void | Promise<boolean>
 }>
 
@@ -68,7 +68,7 @@ export class Endpoint {
   #announced: readonly AnnouncedSeries[] = []
   #merge: LogMerge
   /** The reader's position. */
-  readonly #at: Places
+  readonly #at: Positions
   #lanes: Lane[] = []
   #reading: Reading
   readonly #wake: Wake
@@ -88,22 +88,22 @@ export class Endpoint {
 
   constructor(deps: EndpointDependencies) {
     this.#deps = deps
-    const { places, shards, options, clock, metrics } = deps
+    const { positions, shards, options, clock, metrics } = deps
     const { minShards, maxShards, capacity, maxSamplesPerSend } = options.queue
     this.#wake = new Wake(clock)
     this.#classic = options.convertNhcbToClassic ? new ClassicSeries() : null
     this.#stateless = options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
     this.#former = this.#builder()
     this.#at = new Float64Array(shards * 2)
-    this.#reading = begun(places)
-    this.#merge = this.#open(places.done)
-    this.#wantedLanes = places.done.length > 1 || this.#reading.state === 'repeating' ? places.done.length : Math.max(1, minShards)
+    this.#reading = begun(positions)
+    this.#merge = this.#open(positions.done)
+    this.#wantedLanes = positions.done.length > 1 || this.#reading.state === 'repeating' ? positions.done.length : Math.max(1, minShards)
     this.#share(metrics.all.shardsMin, minShards)
     this.#share(metrics.all.shardsMax, maxShards)
     metrics.of(metrics.all.capacity).set(capacity)
     metrics.of(metrics.all.samplesPerSend).set(maxSamplesPerSend)
     this.#share(metrics.all.shardsDesired, this.#wantedLanes)
-    this.#setLanes(places.done)
+    this.#setLanes(positions.done)
     this.ended = this.#run()
   }
 
@@ -113,7 +113,7 @@ export class Endpoint {
   }
 
   /** Starts reading at the position of the slowest lane. */
-  #open(done: readonly Places[]): LogMerge {
+  #open(done: readonly Positions[]): LogMerge {
     const { shards, bases, log, logger } = this.#deps
     const at = this.#at
     for (let shard = 0; shard < shards; shard++) {
@@ -136,14 +136,14 @@ export class Endpoint {
     return new LogMerge(log, from, logger, (shard, records) => records > 1 && this.#announced[shard]!.clear())
   }
 
-  /** The places from which to continue after a restart: later samples have not been answered. */
-  places(): EndpointPlaces {
+  /** The positions from which to continue after a restart: later samples have not been answered. */
+  positions(): EndpointPositions {
     const reading = this.#reading
-    if (reading.state === 'repeating') return reading.places
+    if (reading.state === 'repeating') return reading.positions
     const at = this.#at.slice()
     if (reading.state === 'following' && this.#lanes.every((lane) => lane.pending === 0)) return { done: [at], sending: [at] }
     const done = this.#lanes.map((lane, i) => {
-      const row = lane.pending === 0 ? at : lane.places
+      const row = lane.pending === 0 ? at : lane.positions
       // samples that were answered before the restart are not sent again
       return reading.state === 'following' ? row : later(row, reading.done[i] ?? reading.done[0]!)
     })
@@ -153,8 +153,8 @@ export class Endpoint {
   /** The first record of a log shard that is still needed. */
   neededFrom(shard: number): number {
     const reading = this.#reading
-    if (reading.state === 'repeating') return smallest(reading.places.done.map((row) => row[shard * 2]!))
-    return Math.min(this.#at[shard * 2]!, smallest(this.#lanes.map((lane) => (lane.pending === 0 ? Infinity : lane.places[shard * 2]!))))
+    if (reading.state === 'repeating') return smallest(reading.positions.done.map((row) => row[shard * 2]!))
+    return Math.min(this.#at[shard * 2]!, smallest(this.#lanes.map((lane) => (lane.pending === 0 ? Infinity : lane.positions[shard * 2]!))))
   }
 
   /** Sends all samples that were read, and ends. If the receiver does not answer, or after the deadline, the rest remains in the log. */
@@ -184,7 +184,7 @@ export class Endpoint {
     return series
   }
 
-  #setLanes(places: readonly Places[]): void {
+  #setLanes(positions: readonly Positions[]): void {
     const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#deps
     const onRoom = (): void => this.#wake.now()
     this.#lanes = Array.from(
@@ -192,7 +192,7 @@ export class Endpoint {
       (_, lane) =>
         new Lane(
           { options, builder: this.#builder(), client, clock, logger, metrics, userAgent, at: this.#at, onRoom, onSend, log },
-          (places[lane] ?? places[0]!).slice(),
+          (positions[lane] ?? positions[0]!).slice(),
           this.#reading.state === 'repeating',
         ),
     )
@@ -205,12 +205,12 @@ export class Endpoint {
   }
 
   async #run(): Promise<void> {
-    if (this.#reading.state === 'repeating') await this.#sendAgain(this.#reading.places)
+    if (this.#reading.state === 'repeating') await this.#sendAgain(this.#reading.positions)
     if (!this.#stopping) await this.#readOn()
   }
 
   /** Sends the requests again that were in progress when the program ended. */
-  async #sendAgain({ sending }: EndpointPlaces): Promise<void> {
+  async #sendAgain({ sending }: EndpointPositions): Promise<void> {
     this.#merge.until = this.#deps.bases.map((_, shard) =>
       largest(sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
     )
@@ -461,22 +461,22 @@ export class Endpoint {
     return false
   }
 
-  /** Sends late samples. Their places are after those of all other entries of the record. */
+  /** Sends late samples. Their positions are after those of all other entries of the record. */
   #sendLate(shard: number, offset: number, batch: WriteBatch, late: readonly number[]): void {
     const { refs, times, startTimes, bits, length, histograms } = batch
     const series = this.#series
     for (const entry of late) {
       const sample = histograms[entry - length]
       const one = this.#announced[shard]!.refs[sample?.ref ?? refs[entry]!]! - 1
-      const place = length + histograms.length + entry
+      const position = length + histograms.length + entry
       const startTimeMs = sample?.startTimeMs ?? startTimes?.[entry] ?? 0
       const kind = sample !== undefined ? 'histogram' : isStaleAt(bits, entry) ? 'end' : 'float'
       const why = this.#stateless?.refuses(one, kind, startTimeMs) ?? null
-      const lane = series.isSent(one) && why === null ? this.#laneOf(one, shard, offset, place) : null
+      const lane = series.isSent(one) && why === null ? this.#laneOf(one, shard, offset, position) : null
       if (lane === null) continue
       lane.separate(true)
       this.#at[shard * 2] = offset
-      this.#at[shard * 2 + 1] = place + 1
+      this.#at[shard * 2 + 1] = position + 1
       lane.builder.startTimeMs = startTimeMs
       if (sample === undefined) lane.builder.sample(series.form(one), times[entry]!, bits[entry * 2]!, bits[entry * 2 + 1]!)
       else lane.builder.sampleWith(series.form(one), sample.timeMs, sample.histogram, [])

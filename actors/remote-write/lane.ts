@@ -1,7 +1,7 @@
 // One of the parallel senders of an endpoint. It builds a request, and sends complete ones from a bounded queue, one after the
 // other. All samples of a series go through the same lane, so they arrive in order.
 //
-//   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ places
+//   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
 //                                                                    │ ▲
 //                                5xx, no answer, 429 if configured ──┘ │ the same request after a wait, which doubles each time
 import { Cancel } from '../../src/base/cancel.ts'
@@ -13,7 +13,7 @@ import { splitRequest } from '../../protocols/remote/split-request.ts'
 import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import type { EndpointMetrics, SampleKind } from './metrics.ts'
 import type { SendableLog } from './log-merge.ts'
-import type { Places } from './places.ts'
+import type { Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
 
@@ -24,8 +24,8 @@ type Request = Readonly<{
   counts: Readonly<Record<SampleKind, number>>
   /** The time of the newest sample. */
   newestMs: number
-  /** The lane's places in the log after this request. */
-  after: Places
+  /** The lane's positions in the log after this request. */
+  after: Positions
 }>
 
 export type LaneDependencies = Readonly<{
@@ -36,8 +36,8 @@ export type LaneDependencies = Readonly<{
   logger: Logger
   metrics: EndpointMetrics
   userAgent: string
-  /** The reader's places, which the reader updates. */
-  at: Places
+  /** The reader's positions, which the reader updates. */
+  at: Positions
   /** Called before a request is sent for the first time, see EndpointDependencies. */
   onSend: () => void | Promise<boolean>
   /** Called when the queue has room again. */
@@ -46,8 +46,8 @@ export type LaneDependencies = Readonly<{
 }>
 
 export class Lane {
-  /** All entries before these places have been handled. Not updated while nothing is pending, because then the reader's places apply. */
-  places: Places
+  /** All entries before these positions have been handled. Not updated while nothing is pending, because then the reader's positions apply. */
+  positions: Positions
   readonly builder: WriteRequestBuilder
   readonly #deps: LaneDependencies
   #queue: Request[] = []
@@ -61,8 +61,8 @@ export class Lane {
   readonly #hurry: Wake
   readonly #cancel = new Cancel()
   #stopping = false
-  /** The lane's places after the request that is being sent. */
-  sendingTo: Places | null = null
+  /** The lane's positions after the request that is being sent. */
+  sendingTo: Positions | null = null
   /** If true, all added entries become one request, which is sent after `release`. */
   #isHeld: boolean
   /** Whether the current request contains late samples. */
@@ -72,11 +72,11 @@ export class Lane {
   readonly ended: Promise<void>
 
   /** @param isHeld the added entries are those of a request that was being sent when the program ended: until `release`, they become one request. */
-  constructor(deps: LaneDependencies, places: Places, isHeld = false) {
+  constructor(deps: LaneDependencies, positions: Positions, isHeld = false) {
     this.#isHeld = isHeld
     this.#deps = deps
     this.builder = deps.builder
-    this.places = places
+    this.positions = positions
     this.#wake = new Wake(deps.clock)
     this.#hurry = new Wake(deps.clock)
     this.ended = this.#run()
@@ -87,11 +87,11 @@ export class Lane {
     return this.pending >= Math.max(1, capacity, maxSamplesPerSend)
   }
 
-  /** Must be called after adding an entry of a log shard to the builder, when the reader's places are after this entry. */
+  /** Must be called after adding an entry of a log shard to the builder, when the reader's positions are after this entry. */
   added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
     if (this.pending === 0) {
-      this.places = this.#deps.at.slice()
-      this.places[shard * 2 + 1]!--
+      this.positions = this.#deps.at.slice()
+      this.positions[shard * 2 + 1]!--
     }
     const building = this.#building
     if (building.samples + building.exemplars + building.histograms === 0) {
@@ -152,7 +152,7 @@ export class Lane {
       if (!(await this.#mayBegin()) || !(await this.#send(request))) return
       this.#queue.shift()
       this.sendingTo = null
-      this.places = request.after
+      this.positions = request.after
       for (const kind of kinds) {
         this.pending -= request.counts[kind]
         this.#deps.metrics.pending[kind].inc(-request.counts[kind])

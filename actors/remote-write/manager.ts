@@ -1,8 +1,8 @@
 // `remote_write`: runs an endpoint for each entry (endpoint.ts). The log is kept from the first record that any endpoint needs, within
 // limits, and the progress of all endpoints is stored on disk.
 //
-//   bases of a shard   ──●────────────●────────────●──▶ log      an endpoint starts reading at the last base before its place. New bases are added
-//                        └ kept from here    place ┘             from time to time; unnecessary ones are removed, with the log before them
+//   bases of a shard   ──●────────────●────────────●──▶ log      an endpoint starts reading at the last base before its position. New bases are added
+//                        └ kept from here    position ┘             from time to time; unnecessary ones are removed, with the log before them
 import { smallest } from '../../src/base/extremes.ts'
 import { Serial } from '../../src/base/serial.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
@@ -26,8 +26,8 @@ import type { SendableLog } from './log-merge.ts'
 import { MetadataSender } from './metadata.ts'
 import { SeriesMetadata } from './series-metadata.ts'
 import { EndpointMetrics, RemoteWriteMetrics } from './metrics.ts'
-import type { EndpointPlaces } from './places.ts'
-import { PlacesFile, type PlacesKeeper } from './places-file.ts'
+import type { EndpointPositions } from './positions.ts'
+import { PositionsFile, type PositionStore } from './positions-file.ts'
 import { withExternalLabels } from './external-labels.ts'
 import { sendingClient } from './signed-client.ts'
 
@@ -56,7 +56,7 @@ export type RemoteWriteDependencies = Readonly<{
   metadata: () => Promise<readonly SentMetadata[]>
   dataDirectory: string
   /** Default: files in the data directory. */
-  places?: PlacesKeeper
+  positions?: PositionStore
   disk: Disk
   clock: Clock
   http: Http
@@ -84,23 +84,23 @@ const fullAgeMsMax = 60_000
 
 type Identity = readonly [RemoteWriteOptions, Labels]
 
-type Running = { readonly key: string; readonly identity: unknown; endpoint: Endpoint; readonly start: (places: EndpointPlaces) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
+type Running = { readonly key: string; readonly identity: unknown; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
 /** `unwritten` is set if the base could not be written to disk. */
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
 export class RemoteWrite {
   readonly #deps: RemoteWriteDependencies
   readonly #bounds: KeepingBounds
-  readonly #file: PlacesKeeper
+  readonly #file: PositionStore
   readonly #shards: number
   readonly #metrics: RemoteWriteMetrics
   /** The bases of each shard, in ascending order. Empty while there are no endpoints. */
   #bases: KnownBase[][] = []
   #running: Running[] = []
   /** The stored progress of endpoints from before the restart. */
-  #known: Map<string, EndpointPlaces> | null = null
+  #known: Map<string, EndpointPositions> | null = null
   /** The progress on disk, which determines how much of the log is kept. */
-  #saved: ReadonlyMap<string, EndpointPlaces> = new Map()
+  #saved: ReadonlyMap<string, EndpointPositions> = new Map()
   /** The size of the log when the newest bases were added. */
   #bytesAtBase = 0
   #timer: Timer | null = null
@@ -112,11 +112,11 @@ export class RemoteWrite {
     const bounds = deps.bounds ?? defaultBounds
     this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
     this.#shards = deps.log.endsAtOpen.length
-    this.#file = deps.places ?? new PlacesFile(deps.disk, deps.dataDirectory, deps.logger)
+    this.#file = deps.positions ?? new PositionsFile(deps.disk, deps.dataDirectory, deps.logger)
     this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
   }
 
-  /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's places. */
+  /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's positions. */
   apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
     return this.#changes.run(() => this.#apply(options, externalLabels))
   }
@@ -138,7 +138,7 @@ export class RemoteWrite {
     await Promise.all(
       ending.map(async (running) => {
         await Promise.all([running.endpoint.stop(this.#deps.flushDeadlineMs), running.metadata?.stop()])
-        known.set(running.key, running.endpoint.places())
+        known.set(running.key, running.endpoint.positions())
         running.metrics.remove()
         await running.client.close()
       }),
@@ -235,7 +235,7 @@ export class RemoteWrite {
     }
   }
 
-  #start(key: string, url: string, identity: Identity, places: EndpointPlaces | undefined, client: HttpClient): Running {
+  #start(key: string, url: string, identity: Identity, positions: EndpointPositions | undefined, client: HttpClient): Running {
     const { log, clock, logger, userAgent } = this.#deps
     const [options, externalLabels] = identity
     const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
@@ -247,7 +247,7 @@ export class RemoteWrite {
     let running: Running | null = null
     const onSend = (): void | Promise<boolean> => {
       try {
-        if (running !== null) return this.#file.note(key, running.endpoint.places())
+        if (running !== null) return this.#file.note(key, running.endpoint.positions())
       } catch {
         // the disk is full: the next save logs this. After a crash, more requests than necessary are sent again
       }
@@ -255,23 +255,23 @@ export class RemoteWrite {
     const isBeside = options.metadata.send && options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
     const beside = isBeside ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
-    const start = (wanted: EndpointPlaces): Endpoint => {
+    const start = (wanted: EndpointPositions): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
-      return new Endpoint({ options, relabel, log, shards: this.#shards, bases, places: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
+      return new Endpoint({ options, relabel, log, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
     }
     const metadata =
       options.metadata.send && !isBeside
         ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
         : null
-    running = { key, identity, start, client, metadata, metrics, endpoint: start(places ?? { done: [now], sending: [now] }) }
+    running = { key, identity, start, client, metadata, metrics, endpoint: start(positions ?? { done: [now], sending: [now] }) }
     return running
   }
 
-  /** The last base before the places for every shard. If it no longer exists, the endpoint continues after the oldest base. */
-  #basesFor(places: EndpointPlaces, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPlaces }> {
-    const from = { done: places.done.map((row) => row.slice()), sending: places.sending.map((row) => row.slice()) }
+  /** The last base before the positions for every shard. If it no longer exists, the endpoint continues after the oldest base. */
+  #basesFor(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
+    const from = { done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
-      const first = smallest(places.done.map((row) => row[shard * 2]!))
+      const first = smallest(positions.done.map((row) => row[shard * 2]!))
       if (this.#deps.log.isMadeAnew?.(first) === true) return { offset: first - 1, publishers: [] }
       const before = known.filter(({ offset }) => offset < first)
       for (const { offset, unwritten } of before.toReversed()) {
@@ -313,8 +313,8 @@ export class RemoteWrite {
 
   async #save(isEnding: boolean): Promise<void> {
     for (const { metrics } of this.#running) metrics.showSegment(this.#deps.log.segment)
-    const places = new Map(this.#running.map(({ key, endpoint }) => [key, endpoint.places()]))
-    this.#saved = await this.#file.write(places, isEnding)
+    const positions = new Map(this.#running.map(({ key, endpoint }) => [key, endpoint.positions()]))
+    this.#saved = await this.#file.write(positions, isEnding)
   }
 
   /** Adds new bases, drops samples beyond the limits, and releases unnecessary parts of the log. */
@@ -339,10 +339,10 @@ export class RemoteWrite {
       for (const running of this.#running) {
         if (running.endpoint.neededFrom(shard) > second.offset) continue
         await running.endpoint.stop(0)
-        const places = running.endpoint.places()
-        raise(places, shard, second.offset + 1)
+        const positions = running.endpoint.positions()
+        raise(positions, shard, second.offset + 1)
         logger.error({ shard: this.#shown(shard), until: second.offset, endpoint: running.key }, 'samples that could not be sent are given up: the log has grown too large or too old') // prettier-ignore
-        running.endpoint = running.start(places)
+        running.endpoint = running.start(positions)
       }
     }
     for (const [shard, bases] of this.#bases.entries()) {
@@ -386,8 +386,8 @@ export class RemoteWrite {
   }
 }
 
-/** Moves all places in a shard before `offset` to it. */
-function raise({ done, sending }: EndpointPlaces, shard: number, offset: number): void {
+/** Moves all positions in a shard before `offset` to it. */
+function raise({ done, sending }: EndpointPositions, shard: number, offset: number): void {
   for (const row of [...done, ...sending]) {
     if (row[shard * 2]! >= offset) continue
     row[shard * 2] = offset

@@ -93,7 +93,7 @@ export class RemoteWriteMetrics {
         'record_decode_failures',
         'Number of records read by the WAL watcher that resulted in an error when decoding.',
       ),
-      // always 0: an endpoint continues at its places, and does not need notifications of writes
+      // always 0: an endpoint continues at its positions, and does not need notifications of writes
       beforeTailing: watcher('samples_sent_pre_tailing', 'Number of sample records read by the WAL watcher and sent to remote write during replay of existing WAL.'), // prettier-ignore
       skipped: watcher('notifications_skipped', 'The number of WAL write notifications that the Watcher has skipped due to already being in a WAL read routine.'), // prettier-ignore
     }

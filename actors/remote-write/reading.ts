@@ -2,39 +2,40 @@
 // unchanged, because a receiver that has some of a request's samples rejects all of it. Then the endpoint skips entries that were answered before the restart.
 //
 //   repeating ──all requests answered──▶ skipping ──read past all answered entries──▶ following
-import { isBefore, type EndpointPlaces, type Places } from './places.ts'
+import { isBefore, type EndpointPositions, type Positions } from './positions.ts'
 
 export type Reading =
-  | Readonly<{ state: 'repeating'; places: EndpointPlaces }>
-  | Readonly<{ state: 'skipping'; done: readonly Places[] }>
+  | Readonly<{ state: 'repeating'; positions: EndpointPositions }>
+  | Readonly<{ state: 'skipping'; done: readonly Positions[] }>
   | Readonly<{ state: 'following' }>
 
 const following: Reading = { state: 'following' }
 
-export function begun(places: EndpointPlaces): Reading {
-  const isUnderWay = places.done.some((row, lane) => isBefore(row, places.sending[lane]!))
-  return isUnderWay ? { state: 'repeating', places } : { state: 'skipping', done: places.done }
+export function begun(positions: EndpointPositions): Reading {
+  const isUnderWay = positions.done.some((row, lane) => isBefore(row, positions.sending[lane]!))
+  return isUnderWay ? { state: 'repeating', positions } : { state: 'skipping', done: positions.done }
 }
 
 /** Must be called when all repeated requests have been answered. */
 export function repeated(reading: Reading): Reading {
-  return reading.state === 'repeating' ? { state: 'skipping', done: reading.places.sending } : reading
+  return reading.state === 'repeating' ? { state: 'skipping', done: reading.positions.sending } : reading
 }
 
-/** @param at the reader's current places. */
-export function readTo(reading: Reading, at: Places): Reading {
+/** @param at the reader's current positions. */
+export function readTo(reading: Reading, at: Positions): Reading {
   if (reading.state !== 'skipping') return reading
-  const isPast = (row: Places): boolean => row.every((place, i) => i % 2 === 1 || place < at[i]! || (place === at[i] && row[i + 1] === 0))
+  const isPast = (row: Positions): boolean =>
+    row.every((position, i) => i % 2 === 1 || position < at[i]! || (position === at[i] && row[i + 1] === 0))
   return reading.done.every(isPast) ? following : reading
 }
 
 /** Whether a lane sends an entry in the current state. */
 export function isToSend(reading: Reading, lane: number, shard: number, offset: number, entry: number): boolean {
   if (reading.state === 'following') return true
-  const isFrom = (rows: readonly Places[]): boolean => {
+  const isFrom = (rows: readonly Positions[]): boolean => {
     const row = rows[lane] ?? rows[0]!
     return offset > row[shard * 2]! || (offset === row[shard * 2] && entry >= row[shard * 2 + 1]!)
   }
   if (reading.state === 'skipping') return isFrom(reading.done)
-  return isFrom(reading.places.done) && !isFrom(reading.places.sending)
+  return isFrom(reading.positions.done) && !isFrom(reading.positions.sending)
 }

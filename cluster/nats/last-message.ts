@@ -9,7 +9,7 @@ import { errorCodeOf, unavailable, type Streams } from './streams.ts'
 
 const noMessage = 10037
 const streamNotFound = 10059
-/** The limit if an account requires one: enough for some hundred versions of the largest table, or for the places of all shards. */
+/** The limit if an account requires one: enough for some hundred versions of the largest table, or for the positions of all shards. */
 const bytesWhereRequired = 16 << 20
 const wrongLastSequence = new Set([10071, 10164])
 

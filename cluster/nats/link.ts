@@ -1,5 +1,5 @@
 // A node's connection to NATS, which reconnects automatically. `connected` is the current state, and `onTurn` reports changes.
-import { Places } from '../../src/base/places.ts'
+import { Positions } from '../../src/base/places.ts'
 import type { NatsOptions } from './options.ts'
 import {
   AuthorizationError,
@@ -41,7 +41,7 @@ export class NatsLink {
   connected = false
   #closed = false
   /** Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages. */
-  readonly catchingUp = new Places(8)
+  readonly catchingUp = new Positions(8)
   /** The number of records that a feed may request at a time. Servers may have a limit (max_request_batch), which is known when it is exceeded. */
   portionRecordsMax = Infinity
   /** Streams that the servers do not let this node read, and why. */

@@ -132,14 +132,14 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     connections.get(node)?.close()
     let open = true
     const bus = reconnectingBus(network.member(node), () => open && hasServer(node), clock, rng.fork())
-    const way = wire(node, () => open)
+    const route = wire(node, () => open)
     const store = stores[moved.has(node) ? 1 : 0]
     const connection = {
       store,
       bus,
-      log: simulatedSharedLog(way, store.stream, connected(node) ? store.streams : new Map()),
-      table: simulatedTable(way, store.table),
-      sent: (name: SentName) => simulatedTable(way, store.sentOf(name)),
+      log: simulatedSharedLog(route, store.stream, connected(node) ? store.streams : new Map()),
+      table: simulatedTable(route, store.table),
+      sent: (name: SentName) => simulatedTable(route, store.sentOf(name)),
       turn: bus.turn,
       close() {
         open = false

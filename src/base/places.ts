@@ -2,7 +2,7 @@ import type { Cancellation } from './cancel.ts'
 import { PromhiveError } from './errors.ts'
 
 /** A semaphore: limits the number of simultaneous tasks. The others wait in the order in which they asked. */
-export class Places {
+export class Positions {
   #free: number
   readonly #waiting: (() => void)[] = []
   constructor(places: number) {

@@ -1,8 +1,8 @@
-import { Places } from './places.ts'
+import { Positions } from './places.ts'
 
 /** Limits the number of simultaneous tasks. Once a task has failed, all waiting ones fail with the same error. */
 export function turns(max: number): <T>(work: () => Promise<T>) => Promise<T> {
-  const places = new Places(max)
+  const places = new Positions(max)
   let failure: Readonly<{ thrown: unknown }> | null = null
   return (work) =>
     places.run(async () => {

@@ -38,7 +38,7 @@ it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])('sending 
     },
   }
   let bytes = 0
-  const place = Float64Array.of(1, 0)
+  const position = Float64Array.of(1, 0)
   const metrics = new EndpointMetrics(new RemoteWriteMetrics(new MetricsRegistry()), 'x', 'http://x')
   const before = process.cpuUsage()
   const endpoint = new Endpoint({
@@ -47,7 +47,7 @@ it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])('sending 
     log,
     shards: 1,
     bases: [{ offset: 0, publishers: [] }],
-    places: { done: [place], sending: [place] },
+    positions: { done: [position], sending: [position] },
     client: {
       request: async ({ body }) => {
         bytes += body!.length

@@ -218,9 +218,9 @@ export class LogAppender implements Appender {
     const mask = this.#options.shards - 1
     const bits = this.#shardBits
     const { handles, times, timeMs, length, histograms = [] } = batch
-    const addHistogram = (place: number): void => this.#addHistogram(histograms[place]!, pending)
+    const addHistogram = (index: number): void => this.#addHistogram(histograms[index]!, pending)
     // a long append becomes several records: the older samples of a series have to be in the earlier ones
-    const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (place) => histograms[place]!.handle)
+    const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
     for (let i = 0; i < length;) {
       const handle = handles[i]!
       // remote write sends many samples of one series after each other

@@ -10,7 +10,7 @@ export interface OtherReplicas {
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
   isInUse(shard: number, log: number): boolean
   /**
-   * Called when the servers have lost a replica's log or its end, or when this log is no longer in use. Resolves with the place where the replica continues, in the same log
+   * Called when the servers have lost a replica's log or its end, or when this log is no longer in use. Resolves with the position where the replica continues, in the same log
    * or in a new one; null if it can't, because other replicas have continued with other records: then the replica is replaced.
    */
   continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null>

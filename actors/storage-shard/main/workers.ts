@@ -217,7 +217,7 @@ export class StorageWorkers {
   }
 
   /** Log and last record of a shard's replica; null if this node has none, or is opening it. */
-  placeOf(shard: number): ReplicaPosition | null {
+  positionOf(shard: number): ReplicaPosition | null {
     const held = this.#workerOf(shard).shards.get(shard)
     if (held === undefined || held.log === null || (held.state.kind === 'joining' && held.replay !== null)) return null
     return { log: held.log, offset: this.receivedTo(shard) }
@@ -280,15 +280,15 @@ export class StorageWorkers {
     const isOver = (): boolean => held.state !== joining
     const before = { log: held.log!, offset: await this.#recall(running, held, shard, offset, isOver) }
     if (isOver()) return
-    const place = await this.#options.others!.continueLog(shard, before)
+    const position = await this.#options.others!.continueLog(shard, before)
     if (isOver()) return
     held.state = { kind: 'open' }
-    if (place === null) return
-    if (place.log !== before.log) {
-      held.log = place.log
-      this.#send(running, { kind: 'replaced', shard, first: place.log })
+    if (position === null) return
+    if (position.log !== before.log) {
+      held.log = position.log
+      this.#send(running, { kind: 'replaced', shard, first: position.log })
     }
-    this.#follow(running, log, shard, place.offset + 1)
+    this.#follow(running, log, shard, position.offset + 1)
   }
 
   /** Applies records that a replica had received earlier, and that the servers have lost or cannot deliver. Resolves with the offset of the replica's last record after that. */

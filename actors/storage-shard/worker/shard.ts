@@ -146,9 +146,9 @@ export class Shard {
       setBackToMs: aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? batch.appendedMs : Infinity,
     }
     const applying: Applying = { publisher, batch, bounds, counts, refusals }
-    const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (place) => batch.histograms[place]!.ref)
+    const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => batch.histograms[index]!.ref)
     this.#floats(applying, order)
-    order?.rest((place) => this.#histogram(applying, place))
+    order?.rest((index) => this.#histogram(applying, index))
     for (const exemplar of batch.exemplars) {
       const series = (publisher.refs[exemplar.ref] ?? 0) - 1
       if (series >= 0 && !this.#exemplars.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
@@ -369,7 +369,7 @@ export class Shard {
       }
       if (i >= end) for (end = i + 1; end < length && refs[end] === ref;) end++
       let next = i
-      if (order !== null) order.before(ref, time, (place) => this.#histogram(applying, place))
+      if (order !== null) order.before(ref, time, (index) => this.#histogram(applying, index))
       else if (!hasStarts && time >= minValidMs) {
         const isOfScrape = end === i + 1 && end < length && times[end] === time
         next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
@@ -415,12 +415,12 @@ export class Shard {
     return false
   }
 
-  #histogram(applying: Applying, place: number): void {
+  #histogram(applying: Applying, index: number): void {
     const { publisher, batch, bounds, counts, refusals } = applying
-    const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[place]!
+    const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[index]!
     const { starts } = this.head
     const series = (publisher.refs[ref] ?? 0) - 1
-    if (series < 0) return this.#lack(applying, batch.length + place, time)
+    if (series < 0) return this.#lack(applying, batch.length + index, time)
     let result: number = this.head.appendHistogram(series, time, histogram, bounds.minValidMs)
     if (result === outcome.appended) {
       this.histogramsAppended++
@@ -440,7 +440,7 @@ export class Shard {
       }
     }
     counts[result]!++
-    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + place, result)
+    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
   }
 
   /** Refuses a sample whose series was announced in a record that this replica never received. The writer then announces its series again. */

@@ -19,7 +19,7 @@ export type EndedHeadsDependencies = Readonly<{
 /** `ended`: number of these heads. `blocks` have their samples; `headFromMs` is the start of the oldest window that is neither in these nor in the usual blocks. */
 export type WrittenHeads = Readonly<{ ended: number; headFromMs: number; blocks: readonly BlockMeta[] }>
 
-const place = 'promhive/ended'
+const target = 'promhive/ended'
 /** A head has ended when its newest sample is this far behind those of other shards, as a share of a window. Live shards cut their windows with a similar delay. */
 const behindPart = 7 / 12
 
@@ -45,7 +45,7 @@ export class EndedHeads {
       heads.filter(({ fromMs }) => fromMs < Infinity),
       (head) => (hasEnded(head) ? 'ended' : 'live'),
     )
-    const directory = `${options.dataDirectory}/${place}`
+    const directory = `${options.dataDirectory}/${target}`
     const shards = ended.map(({ shard }) => shard)
     const names = shards.length === 0 ? [] : (await workers.askAll(operations.writeHeads, { directory, shards })).flat()
     if (disk.exists(directory)) {
@@ -56,7 +56,7 @@ export class EndedHeads {
       ended: ended.length,
       headFromMs: Math.min(smallest(live.map(({ fromMs }) => fromMs)), ended.length > 0 ? settledMs : Infinity),
       // the names of a copy's parts are relative to the data directory
-      blocks: names.map((ulid) => ({ ...readMeta(disk, `${directory}/${ulid}`), ulid: `${place}/${ulid}` })),
+      blocks: names.map((ulid) => ({ ...readMeta(disk, `${directory}/${ulid}`), ulid: `${target}/${ulid}` })),
     }
   }
 }

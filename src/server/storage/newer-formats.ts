@@ -8,7 +8,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
-import { baseMagic } from '../../../actors/remote-write/places-file.ts'
+import { baseMagic } from '../../../actors/remote-write/positions-file.ts'
 
 /** Version of layout.json, and thereby of the whole data directory. */
 export const layoutVersion = 1

@@ -1,8 +1,8 @@
 // Fixed data in each format that Promhive stores for itself. Prometheus' own formats are compared with Prometheus elsewhere, and caches need no version.
 import { createHash } from 'node:crypto'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
-import { encodeSent } from '../../../actors/hive/sent-places.ts'
-import { PlacesFile } from '../../../actors/remote-write/places-file.ts'
+import { encodeSent } from '../../../actors/hive/sent-positions.ts'
+import { PositionsFile } from '../../../actors/remote-write/positions-file.ts'
 import { BlockDeletions } from '../../../actors/storage-shard/worker/block-deletions.ts'
 import { shardDirectory, writeSnapshot } from '../../../actors/storage-shard/shared/shard-files.ts'
 import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
@@ -67,7 +67,7 @@ async function writeFiles(disk, record) {
   finishSteps(writeSnapshot(disk, '/data', { ...shard.state(), packs: false }))
   new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks: { of: () => [] }, hasCutsAhead: () => false }).apply(0, 1, [])
 
-  const places = new PlacesFile(disk, '/data', logger)
+  const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)
   await places.writeBase(0, { offset: 1, publishers: [{ publisher: 1, sequence: 1, records: [record] }] }, startMs)
 

@@ -5,7 +5,7 @@ import { begun, isToSend, readTo, repeated } from '../../../actors/remote-write/
 // two lanes, one log shard: record and entry
 const done = [Float64Array.of(10, 2), Float64Array.of(12, 0)]
 const sending = [Float64Array.of(11, 1), Float64Array.of(12, 0)]
-const repeating = { state: 'repeating', places: { done, sending } }
+const repeating = { state: 'repeating', positions: { done, sending } }
 const following = { state: 'following' }
 
 it.each([

@@ -25,12 +25,12 @@ function node(rows, held, changes = {}) {
     onChange: (handler) => ((membership.changed = handler), () => {}),
     promote: change('promote', { ready: [1, 2] }),
     demote: change('demote', { learning: [1] }),
-    giveWay: change('give way', {}),
+    dropPartial: change('give way', {}),
     changeLogs: async () => {},
   }
   const workers = {
     holds: (shard) => replicas.has(shard),
-    placeOf: (shard) => (replicas.has(shard) ? { log: replicas.get(shard), offset: 5 } : null),
+    positionOf: (shard) => (replicas.has(shard) ? { log: replicas.get(shard), offset: 5 } : null),
     hold: async (shard) => void (done.push(`open ${shard}`), replicas.set(shard, 1)),
     drop: async (shard) => void (done.push(`drop ${shard}`), replicas.delete(shard)),
     isFollowing: () => true,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../../src/base/metrics.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { decodeSent, encodeSent } from '../../../../actors/hive/sent-places.ts'
+import { decodeSent, encodeSent } from '../../../../actors/hive/sent-positions.ts'
 import { nextStep, ShardSender } from '../../../../actors/hive/shard-sender.ts'
 
 const view = { isSending: false, isLost: false, isHeld: true, isLeader: true, isPartitioned: false }

@@ -17,7 +17,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { count, integer, list, object, text } from '../../src/base/shape.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../src/ports/disk.ts'
 import type { AnnouncedBefore, Base } from './announced.ts'
-import type { EndpointPlaces } from './places.ts'
+import type { EndpointPositions } from './positions.ts'
 
 export const baseMagic = 0x31425250
 const headBytes = 32
@@ -28,13 +28,13 @@ const entryShape = object({ key: text, turn: count, done: rowsShape, sending: ro
 const fileShape = object({ version: count, endpoints: list(entryShape) })
 
 /** Stores the progress of endpoints, and bases. */
-export interface PlacesKeeper {
+export interface PositionStore {
   /** The progress by endpoint. */
-  read(shards: number): Map<string, EndpointPlaces>
+  read(shards: number): Map<string, EndpointPositions>
   /** Stores the progress. Returns the progress that is durable. */
-  write(endpoints: ReadonlyMap<string, EndpointPlaces>, isEnding: boolean): Promise<ReadonlyMap<string, EndpointPlaces>>
+  write(endpoints: ReadonlyMap<string, EndpointPositions>, isEnding: boolean): Promise<ReadonlyMap<string, EndpointPositions>>
   /** Called before a request is sent. May return a promise, which resolves to true when the request may be sent, and to false to be called again. */
-  note(key: string, places: EndpointPlaces): void | Promise<boolean>
+  note(key: string, positions: EndpointPositions): void | Promise<boolean>
   forget(key: string): void
   /** The offsets of a shard's bases, in ascending order. */
   bases(shard: number): number[]
@@ -49,7 +49,7 @@ export interface PlacesKeeper {
   close(): void
 }
 
-export class PlacesFile implements PlacesKeeper {
+export class PositionsFile implements PositionStore {
   readonly #disk: Disk
   readonly #directory: string
   readonly #logger: Logger
@@ -66,7 +66,7 @@ export class PlacesFile implements PlacesKeeper {
   }
 
   /** The progress by endpoint. If the file can't be read, logs this, and endpoints begin with new samples. */
-  read(shards: number): Map<string, EndpointPlaces> {
+  read(shards: number): Map<string, EndpointPositions> {
     const found = new Map<string, ReturnType<typeof entryShape>>()
     const take = (entry: ReturnType<typeof entryShape>): void => {
       const rows = [...entry.done, ...entry.sending]
@@ -89,21 +89,21 @@ export class PlacesFile implements PlacesKeeper {
     return new Map(Array.from(found, ([key, { done, sending }]) => [key, { done: columns(done), sending: columns(sending) }]))
   }
 
-  #entry(key: string, { done, sending }: EndpointPlaces): ReturnType<typeof entryShape> {
+  #entry(key: string, { done, sending }: EndpointPositions): ReturnType<typeof entryShape> {
     return { key, turn: ++this.#turn, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]) }
   }
 
-  async write(endpoints: ReadonlyMap<string, EndpointPlaces>): Promise<ReadonlyMap<string, EndpointPlaces>> {
+  async write(endpoints: ReadonlyMap<string, EndpointPositions>): Promise<ReadonlyMap<string, EndpointPositions>> {
     const state = JSON.stringify(Array.from(endpoints, ([key, { done, sending }]) => [key, done, sending]))
     if (state === this.#written) return endpoints
-    const entries = Array.from(endpoints, ([key, places]) => this.#entry(key, places))
+    const entries = Array.from(endpoints, ([key, positions]) => this.#entry(key, positions))
     await this.#replace('places.json', utf8Bytes(JSON.stringify({ version: 1, endpoints: entries }) + '\n'))
     this.#written = state
     return endpoints
   }
 
   /** Writes a note that survives a crash of the program, but not of the machine. */
-  note(key: string, places: EndpointPlaces): void {
+  note(key: string, positions: EndpointPositions): void {
     let note = this.#notes.get(key)
     if (note === undefined) {
       if (this.#written === '') makeDurableDirectory(this.#disk, this.#directory)
@@ -111,7 +111,7 @@ export class PlacesFile implements PlacesKeeper {
       this.#notes.set(key, note)
     }
     // overwrites the file in place and pads it with spaces: replacing a file makes file systems write it to disk immediately, which takes a hundred times as long
-    const text = JSON.stringify(this.#entry(key, places)).padEnd(note.length)
+    const text = JSON.stringify(this.#entry(key, positions)).padEnd(note.length)
     note.length = text.length
     note.file.write(utf8Bytes(text), 0)
   }

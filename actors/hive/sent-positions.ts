@@ -8,15 +8,15 @@ import { count, integer, list, object, text } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
 import type { Base } from '../remote-write/announced.ts'
-import type { EndpointPlaces } from '../remote-write/places.ts'
-import type { PlacesFile, PlacesKeeper } from '../remote-write/places-file.ts'
+import type { EndpointPositions } from '../remote-write/positions.ts'
+import type { PositionsFile, PositionStore } from '../remote-write/positions-file.ts'
 
-/** How often places are stored while nothing is sent: they then only pass records that need no sending. */
+/** How often positions are stored while nothing is sent: they then only pass records that need no sending. */
 const idleWriteMs = 30_000
 const retryMs = 500
 const triesMax = 3
 
-type Endpoints = ReadonlyMap<string, EndpointPlaces>
+type Endpoints = ReadonlyMap<string, EndpointPositions>
 /** `owner` is the node that sends; 0 if no node sends, and there is no unanswered request. */
 export type Sent = Readonly<{ owner: number; endpoints: Endpoints }>
 export type Taken = Sent & Readonly<{ version: number }>
@@ -46,7 +46,7 @@ export function neededOf({ endpoints }: Sent): number {
   return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
 }
 
-/** Adapts places to a log that begins at `begin` and has replaced a lost one: unanswered requests from the lost log can't be repeated unchanged. */
+/** Adapts positions to a log that begins at `begin` and has replaced a lost one: unanswered requests from the lost log can't be repeated unchanged. */
 export function sentInLog(sent: Taken, begin: number): Taken {
   const all = Array.from(sent.endpoints, ([key, { done, sending }]) => {
     const isLost = done.some((row) => row[0]! < begin)
@@ -55,21 +55,21 @@ export function sentInLog(sent: Taken, begin: number): Taken {
   return { ...sent, endpoints: new Map(all) }
 }
 
-export type SentPlacesDependencies = Readonly<{
+export type SentPositionsDependencies = Readonly<{
   shard: number
   /** This node. */
   node: number
   value: VersionedValue
   /** Stores the bases: which series the refs stand for at an offset. */
-  file: PlacesFile
+  file: PositionsFile
   clock: Clock
   /** Called when another node has taken over. */
   onLost: () => void
 }>
 
-export class SentPlaces implements PlacesKeeper {
-  readonly #deps: SentPlacesDependencies
-  #endpoints: Map<string, EndpointPlaces>
+export class SentPositions implements PositionStore {
+  readonly #deps: SentPositionsDependencies
+  #endpoints: Map<string, EndpointPositions>
   #owner: number
   #version: number
   /** Checksum of the stored value. */
@@ -82,7 +82,7 @@ export class SentPlaces implements PlacesKeeper {
   /** Another node sends the shard now. */
   isLost = false
 
-  private constructor(deps: SentPlacesDependencies, endpoints: Endpoints, version: number) {
+  private constructor(deps: SentPositionsDependencies, endpoints: Endpoints, version: number) {
     this.#deps = deps
     this.#owner = deps.node
     this.#endpoints = new Map(endpoints)
@@ -91,18 +91,18 @@ export class SentPlaces implements PlacesKeeper {
   }
 
   /** Makes this node the sender. Null if another one was faster. */
-  static async take(deps: SentPlacesDependencies, before: Taken | null): Promise<SentPlaces | null> {
-    const endpoints = before?.endpoints ?? new Map<string, EndpointPlaces>()
+  static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
+    const endpoints = before?.endpoints ?? new Map<string, EndpointPositions>()
     const version = await deps.value.write(encodeSent({ owner: deps.node, endpoints }), before?.version ?? 0)
-    return version === null ? null : new SentPlaces(deps, endpoints, version)
+    return version === null ? null : new SentPositions(deps, endpoints, version)
   }
 
-  /** The places as this node knows them, with the version that the servers have. */
+  /** The positions as this node knows them, with the version that the servers have. */
   get taken(): Taken {
     return { owner: this.#owner, endpoints: this.#endpoints, version: this.#version }
   }
 
-  read(): Map<string, EndpointPlaces> {
+  read(): Map<string, EndpointPositions> {
     return new Map(this.#endpoints)
   }
 
@@ -113,8 +113,8 @@ export class SentPlaces implements PlacesKeeper {
     return this.#stored
   }
 
-  note(key: string, places: EndpointPlaces): Promise<boolean> {
-    this.#endpoints.set(key, places)
+  note(key: string, positions: EndpointPositions): Promise<boolean> {
+    this.#endpoints.set(key, positions)
     return this.#store()
   }
 
@@ -135,7 +135,7 @@ export class SentPlaces implements PlacesKeeper {
 
   close(): void {}
 
-  /** Stores the places. Changes that gather during a write are stored together by the next one. */
+  /** Stores the positions. Changes that gather during a write are stored together by the next one. */
   #store(): Promise<boolean> {
     if (this.#next !== null) return this.#next
     const next = this.#last.then(() => {

@@ -1,0 +1,25 @@
+// A reader's position in several log shards: two numbers for each, the record and the first entry in it that has not been handled.
+export type Positions = Float64Array
+/** The progress of an endpoint: a row for each lane, or a single row if nothing was pending. */
+export type EndpointPositions = Readonly<{
+  /** All entries before these positions have been answered. */
+  done: readonly Positions[]
+  /** The entries between `done` and these positions belong to the request that was being sent; equal to `done` if there was none. */
+  sending: readonly Positions[]
+}>
+
+/** Whether `a` is before `b` in any shard. */
+export function isBefore(a: Positions, b: Positions): boolean {
+  return a.some((position, i) => i % 2 === 0 && (position < b[i]! || (position === b[i] && a[i + 1]! < b[i + 1]!)))
+}
+
+/** The later position for each shard. */
+export function later(a: Positions, b: Positions): Positions {
+  const out = a.slice()
+  for (let i = 0; i < out.length; i += 2) {
+    if (b[i]! < a[i]! || (b[i] === a[i] && b[i + 1]! <= a[i + 1]!)) continue
+    out[i] = b[i]!
+    out[i + 1] = b[i + 1]!
+  }
+  return out
+}
