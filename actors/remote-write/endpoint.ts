@@ -1,7 +1,7 @@
 // One entry of `remote_write`: reads the log from its own position, in the order in which records were written to all log shards, and passes samples
-// to its lanes. It only reads while the lanes have room, so an unavailable receiver needs disk space but no memory.
+// to its write shards. It only reads while the write shards have room, so an unavailable receiver needs disk space but no memory.
 //
-//   log shards ─▶ oldest record ─▶ series by ref ─▶ lane by hash of the labels ─▶ requests (lane.ts)
+//   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels ─▶ requests (write-shard.ts)
 import { messageOf } from '../../src/base/errors.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -19,11 +19,11 @@ import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.
 import { WriteRequestV1, WriteRequestV2, type SentExemplar, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import { AnnouncedSeries, type Base } from './announced.ts'
 import { ClassicSeries, type SendFloat } from './classic-series.ts'
-import { Lane } from './lane.ts'
+import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
 import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
-import { desiredLanes, LaneRates, ratesEveryMs } from './lane-count.ts'
+import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
 import { LogMerge, type SendableLog } from './log-merge.ts'
 import { begun, isToSend, readTo, repeated, type Reading } from './reading.ts'
 import { SentSeries } from './sent-series.ts'
@@ -69,16 +69,16 @@ export class Endpoint {
   #merge: LogMerge
   /** The reader's position. */
   readonly #at: Positions
-  #lanes: Lane[] = []
+  #writeShards: WriteShard[] = []
   #reading: Reading
   readonly #wake: Wake
   readonly #former: WriteRequestBuilder
-  readonly #rates = new LaneRates()
+  readonly #rates = new WriteShardRates()
   /** Null if native histograms with custom buckets are not converted to classic ones. */
   readonly #classic: ClassicSeries | null
   /** Null if series of unknown type are sent too. */
   readonly #stateless: StatelessSeries | null
-  #wantedLanes: number
+  #wantedWriteShards: number
   #stopping = false
   #sinceTurn = 0
   #unknown = 0
@@ -97,22 +97,23 @@ export class Endpoint {
     this.#at = new Float64Array(shards * 2)
     this.#reading = begun(positions)
     this.#merge = this.#open(positions.done)
-    this.#wantedLanes = positions.done.length > 1 || this.#reading.state === 'repeating' ? positions.done.length : Math.max(1, minShards)
+    this.#wantedWriteShards =
+      positions.done.length > 1 || this.#reading.state === 'repeating' ? positions.done.length : Math.max(1, minShards)
     this.#share(metrics.all.shardsMin, minShards)
     this.#share(metrics.all.shardsMax, maxShards)
     metrics.of(metrics.all.capacity).set(capacity)
     metrics.of(metrics.all.samplesPerSend).set(maxSamplesPerSend)
-    this.#share(metrics.all.shardsDesired, this.#wantedLanes)
-    this.#setLanes(positions.done)
+    this.#share(metrics.all.shardsDesired, this.#wantedWriteShards)
+    this.#setWriteShards(positions.done)
     this.ended = this.#run()
   }
 
-  /** Endpoints without a log have no lanes to count. */
+  /** Endpoints without a log have no write shards to count. */
   #share(metric: Numbers, value: number): void {
     if (this.#deps.shards > 0) this.#deps.metrics.share(metric, value)
   }
 
-  /** Starts reading at the position of the slowest lane. */
+  /** Starts reading at the position of the slowest write shard. */
   #open(done: readonly Positions[]): LogMerge {
     const { shards, bases, log, logger } = this.#deps
     const at = this.#at
@@ -141,20 +142,24 @@ export class Endpoint {
     const reading = this.#reading
     if (reading.state === 'repeating') return reading.positions
     const at = this.#at.slice()
-    if (reading.state === 'following' && this.#lanes.every((lane) => lane.pending === 0)) return { done: [at], sending: [at] }
-    const done = this.#lanes.map((lane, i) => {
-      const row = lane.pending === 0 ? at : lane.positions
+    if (reading.state === 'following' && this.#writeShards.every((writeShard) => writeShard.pending === 0))
+      return { done: [at], sending: [at] }
+    const done = this.#writeShards.map((writeShard, i) => {
+      const row = writeShard.pending === 0 ? at : writeShard.positions
       // samples that were answered before the restart are not sent again
       return reading.state === 'following' ? row : later(row, reading.done[i] ?? reading.done[0]!)
     })
-    return { done, sending: this.#lanes.map((lane, i) => lane.sendingTo ?? done[i]!) }
+    return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!) }
   }
 
   /** The first record of a log shard that is still needed. */
   neededFrom(shard: number): number {
     const reading = this.#reading
     if (reading.state === 'repeating') return smallest(reading.positions.done.map((row) => row[shard * 2]!))
-    return Math.min(this.#at[shard * 2]!, smallest(this.#lanes.map((lane) => (lane.pending === 0 ? Infinity : lane.positions[shard * 2]!))))
+    return Math.min(
+      this.#at[shard * 2]!,
+      smallest(this.#writeShards.map((writeShard) => (writeShard.pending === 0 ? Infinity : writeShard.positions[shard * 2]!))),
+    )
   }
 
   /** Sends all samples that were read, and ends. If the receiver does not answer, or after the deadline, the rest remains in the log. */
@@ -162,12 +167,12 @@ export class Endpoint {
     this.#stopping = true
     this.#wake.now()
     const timer = this.#deps.clock.after(deadlineMs, () => {
-      for (const lane of this.#lanes) lane.abort()
+      for (const writeShard of this.#writeShards) writeShard.abort()
     })
     await this.ended
-    await this.#endLanes()
+    await this.#endWriteShards()
     timer.cancel()
-    for (const lane of this.#lanes) lane.forget()
+    for (const writeShard of this.#writeShards) writeShard.forget()
   }
 
   #builder(): WriteRequestBuilder {
@@ -184,24 +189,24 @@ export class Endpoint {
     return series
   }
 
-  #setLanes(positions: readonly Positions[]): void {
+  #setWriteShards(positions: readonly Positions[]): void {
     const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#deps
     const onRoom = (): void => this.#wake.now()
-    this.#lanes = Array.from(
-      { length: this.#wantedLanes },
-      (_, lane) =>
-        new Lane(
+    this.#writeShards = Array.from(
+      { length: this.#wantedWriteShards },
+      (_, writeShard) =>
+        new WriteShard(
           { options, builder: this.#builder(), client, clock, logger, metrics, userAgent, at: this.#at, onRoom, onSend, log },
-          (positions[lane] ?? positions[0]!).slice(),
+          (positions[writeShard] ?? positions[0]!).slice(),
           this.#reading.state === 'repeating',
         ),
     )
-    this.#share(metrics.all.shards, this.#lanes.length)
+    this.#share(metrics.all.shards, this.#writeShards.length)
   }
 
-  async #endLanes(): Promise<void> {
-    for (const lane of this.#lanes) lane.stop()
-    await Promise.all(this.#lanes.map((lane) => lane.ended))
+  async #endWriteShards(): Promise<void> {
+    for (const writeShard of this.#writeShards) writeShard.stop()
+    await Promise.all(this.#writeShards.map((writeShard) => writeShard.ended))
   }
 
   async #run(): Promise<void> {
@@ -231,13 +236,13 @@ export class Endpoint {
     }
     // an incomplete request would differ from the original
     if (this.#stopping) return
-    for (const lane of this.#lanes) lane.release()
-    while (!this.#stopping && this.#lanes.some((lane) => lane.pending > 0)) await this.#wake.wait(Infinity)
-    if (this.#lanes.some((lane) => lane.pending > 0)) return
-    await this.#endLanes()
+    for (const writeShard of this.#writeShards) writeShard.release()
+    while (!this.#stopping && this.#writeShards.some((writeShard) => writeShard.pending > 0)) await this.#wake.wait(Infinity)
+    if (this.#writeShards.some((writeShard) => writeShard.pending > 0)) return
+    await this.#endWriteShards()
     this.#reading = repeated(this.#reading)
     this.#merge = this.#open(sending)
-    this.#setLanes(sending)
+    this.#setWriteShards(sending)
   }
 
   /** Returns null at the end of the log, or when the endpoint ends. */
@@ -276,14 +281,14 @@ export class Endpoint {
     while (!this.#stopping) {
       try {
         if (clock.monotonicMs() - ratesAtMs >= ratesEveryMs) {
-          this.#countLanes(clock.monotonicMs() - ratesAtMs)
+          this.#countWriteShards(clock.monotonicMs() - ratesAtMs)
           ratesAtMs = clock.monotonicMs()
         }
-        if (this.#lanes.length !== this.#wantedLanes && this.#lanes.every((lane) => lane.pending === 0)) {
-          await this.#endLanes()
-          this.#setLanes([this.#at])
+        if (this.#writeShards.length !== this.#wantedWriteShards && this.#writeShards.every((writeShard) => writeShard.pending === 0)) {
+          await this.#endWriteShards()
+          this.#setWriteShards([this.#at])
         }
-        if (this.#lanes.some((lane) => lane.isFull) || this.#lanes.length !== this.#wantedLanes) {
+        if (this.#writeShards.some((writeShard) => writeShard.isFull) || this.#writeShards.length !== this.#wantedWriteShards) {
           metrics.of(metrics.all.enqueueRetries).inc()
           await this.#wake.wait(pollMs)
           continue
@@ -356,11 +361,11 @@ export class Endpoint {
     histograms.forEach(({ ref, timeMs }, i) => note(ref, timeMs, length + i))
   }
 
-  /** The lane for an entry; null if the entry is not sent now. */
-  #laneOf(series: number, shard: number, offset: number, entry: number): Lane | null {
-    const index = this.#series.hashes[series]! % this.#lanes.length
+  /** The write shard for an entry; null if the entry is not sent now. */
+  #writeShardOf(series: number, shard: number, offset: number, entry: number): WriteShard | null {
+    const index = this.#series.hashes[series]! % this.#writeShards.length
     if (this.#reading.state !== 'following' && !isToSend(this.#reading, index, shard, offset, entry)) return null
-    return this.#lanes[index]!
+    return this.#writeShards[index]!
   }
 
   #entries(shard: number, offset: number, batch: WriteBatch): void {
@@ -399,27 +404,27 @@ export class Endpoint {
         this.#drop('samples', 1, why)
         continue
       }
-      const lane = this.#laneOf(one, shard, offset, i)
-      if (lane === null) continue
-      if (lane.isLate) lane.separate(false)
+      const writeShard = this.#writeShardOf(one, shard, offset, i)
+      if (writeShard === null) continue
+      if (writeShard.isLate) writeShard.separate(false)
       at[shard * 2] = offset
       at[shard * 2 + 1] = i + 1
       // a float ends the classic series of a histogram: it is the stale marker, or the series has changed its type
       if (this.#classic !== null && this.#classic.has(one)) {
-        this.#classic.end(one, lane.builder.labelsOf(series.form(one)), this.#floats(lane, time))
+        this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), this.#floats(writeShard, time))
         if (isStaleAt(bits, i)) {
-          lane.added('samples', time, shard)
+          writeShard.added('samples', time, shard)
           continue
         }
       }
-      if (startTimes !== null) lane.builder.startTimeMs = startTimes[i]!
+      if (startTimes !== null) writeShard.builder.startTimeMs = startTimes[i]!
       const own = exemplars?.get(refs[i]!)
-      if (own === undefined) lane.builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
+      if (own === undefined) writeShard.builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
       else {
-        lane.builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
+        writeShard.builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
         exemplars!.delete(refs[i]!)
       }
-      lane.added('samples', time, shard, own?.length)
+      writeShard.added('samples', time, shard, own?.length)
     }
     this.#sinceTurn += length
     this.#rates.in += length
@@ -472,15 +477,15 @@ export class Endpoint {
       const startTimeMs = sample?.startTimeMs ?? startTimes?.[entry] ?? 0
       const kind = sample !== undefined ? 'histogram' : isStaleAt(bits, entry) ? 'end' : 'float'
       const why = this.#stateless?.refuses(one, kind, startTimeMs) ?? null
-      const lane = series.isSent(one) && why === null ? this.#laneOf(one, shard, offset, position) : null
-      if (lane === null) continue
-      lane.separate(true)
+      const writeShard = series.isSent(one) && why === null ? this.#writeShardOf(one, shard, offset, position) : null
+      if (writeShard === null) continue
+      writeShard.separate(true)
       this.#at[shard * 2] = offset
       this.#at[shard * 2 + 1] = position + 1
-      lane.builder.startTimeMs = startTimeMs
-      if (sample === undefined) lane.builder.sample(series.form(one), times[entry]!, bits[entry * 2]!, bits[entry * 2 + 1]!)
-      else lane.builder.sampleWith(series.form(one), sample.timeMs, sample.histogram, [])
-      lane.added(sample === undefined ? 'samples' : 'histograms', sample?.timeMs ?? times[entry]!, shard)
+      writeShard.builder.startTimeMs = startTimeMs
+      if (sample === undefined) writeShard.builder.sample(series.form(one), times[entry]!, bits[entry * 2]!, bits[entry * 2 + 1]!)
+      else writeShard.builder.sampleWith(series.form(one), sample.timeMs, sample.histogram, [])
+      writeShard.added(sample === undefined ? 'samples' : 'histograms', sample?.timeMs ?? times[entry]!, shard)
     }
   }
 
@@ -518,21 +523,21 @@ export class Endpoint {
       if (!isConverted && !this.#deps.options.sendNativeHistograms) return
       if (isV1 && isCustom && !isConverted) return drop('nhcb_in_rw1_not_supported')
       const entry = length + i
-      const lane = this.#laneOf(one, shard, offset, entry)
-      if (lane === null) return
-      if (lane.isLate) lane.separate(false)
+      const writeShard = this.#writeShardOf(one, shard, offset, entry)
+      if (writeShard === null) return
+      if (writeShard.isLate) writeShard.separate(false)
       this.#at[shard * 2] = offset
       this.#at[shard * 2 + 1] = entry + 1
       const own = exemplars?.get(ref) ?? []
       exemplars?.delete(ref)
       if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
-        const labels = lane.builder.labelsOf(series.form(one))
-        if (isConverted) this.#classic.send(one, labels, histogram, this.#floats(lane, timeMs, startTimeMs))
-        else this.#classic.end(one, labels, this.#floats(lane, timeMs))
+        const labels = writeShard.builder.labelsOf(series.form(one))
+        if (isConverted) this.#classic.send(one, labels, histogram, this.#floats(writeShard, timeMs, startTimeMs))
+        else this.#classic.end(one, labels, this.#floats(writeShard, timeMs))
       }
-      lane.builder.startTimeMs = isConverted ? 0 : startTimeMs
-      if (!isConverted) lane.builder.sampleWith(series.form(one), timeMs, histogram, own)
-      lane.added('histograms', timeMs, shard, isConverted ? 0 : own.length)
+      writeShard.builder.startTimeMs = isConverted ? 0 : startTimeMs
+      if (!isConverted) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
+      writeShard.added('histograms', timeMs, shard, isConverted ? 0 : own.length)
     })
     this.#rates.in += histograms.length
     this.#deps.metrics.read('histograms', histograms.length)
@@ -540,14 +545,14 @@ export class Endpoint {
     return newestMs
   }
 
-  /** Returns a function that adds floats to a lane's request and encodes their labels each time. */
-  #floats(lane: Lane, timeMs: number, startTimeMs = 0): SendFloat {
+  /** Returns a function that adds floats to a write shard's request and encodes their labels each time. */
+  #floats(writeShard: WriteShard, timeMs: number, startTimeMs = 0): SendFloat {
     return (labels, value) => {
       const bytes = this.#former.form(labels)
       floatValue[0] = value
-      lane.builder.startTimeMs = startTimeMs
+      writeShard.builder.startTimeMs = startTimeMs
       const form = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start: 0, end: bytes.length }
-      lane.builder.sample(form, timeMs, floatBits[0]!, floatBits[1]!)
+      writeShard.builder.sample(form, timeMs, floatBits[0]!, floatBits[1]!)
     }
   }
 
@@ -558,14 +563,14 @@ export class Endpoint {
     return exemplarsByRef(exemplars, appendedMs)
   }
 
-  #countLanes(tookMs: number): void {
+  #countWriteShards(tookMs: number): void {
     const { metrics, options, clock } = this.#deps
     const behindMs = metrics.highestSentMs === 0 ? 0 : (this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs) - metrics.highestSentMs
-    const desired = this.#rates.desired(metrics, tookMs, this.#lanes.length, behindMs)
+    const desired = this.#rates.desired(metrics, tookMs, this.#writeShards.length, behindMs)
     this.#share(metrics.all.shardsDesired, desired)
-    // more lanes would not help while the receiver does not answer
-    if (this.#reading.state !== 'following' || this.#lanes.some((lane) => lane.isFailing)) return
-    this.#wantedLanes = desiredLanes(desired, this.#lanes.length, behindMs, options.queue)
+    // more write shards would not help while the receiver does not answer
+    if (this.#reading.state !== 'following' || this.#writeShards.some((writeShard) => writeShard.isFailing)) return
+    this.#wantedWriteShards = desiredWriteShards(desired, this.#writeShards.length, behindMs, options.queue)
   }
 }
 

@@ -138,7 +138,7 @@ export class EndpointMetrics {
   readonly #described: readonly Cell[]
   /** This endpoint's part of gauges that several endpoints share. */
   readonly #shares = new Map<Numbers, number>()
-  /** For calculating the number of lanes: entries that were sent or rejected, the time this took, and entries that relabeling dropped. */
+  /** For calculating the number of write shards: entries that were sent or rejected, the time this took, and entries that relabeling dropped. */
   out = 0
   outMs = 0
   droppedByRules = 0

@@ -1,6 +1,6 @@
 // A reader's position in several log shards: two numbers for each, the record and the first entry in it that has not been handled.
 export type Positions = Float64Array
-/** The progress of an endpoint: a row for each lane, or a single row if nothing was pending. */
+/** The progress of an endpoint: a row for each write shard, or a single row if nothing was pending. */
 export type EndpointPositions = Readonly<{
   /** All entries before these positions have been answered. */
   done: readonly Positions[]

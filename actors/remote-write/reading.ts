@@ -12,7 +12,7 @@ export type Reading =
 const following: Reading = { state: 'following' }
 
 export function begun(positions: EndpointPositions): Reading {
-  const isUnderWay = positions.done.some((row, lane) => isBefore(row, positions.sending[lane]!))
+  const isUnderWay = positions.done.some((row, writeShard) => isBefore(row, positions.sending[writeShard]!))
   return isUnderWay ? { state: 'repeating', positions } : { state: 'skipping', done: positions.done }
 }
 
@@ -29,11 +29,11 @@ export function readTo(reading: Reading, at: Positions): Reading {
   return reading.done.every(isPast) ? following : reading
 }
 
-/** Whether a lane sends an entry in the current state. */
-export function isToSend(reading: Reading, lane: number, shard: number, offset: number, entry: number): boolean {
+/** Whether a write shard sends an entry in the current state. */
+export function isToSend(reading: Reading, writeShard: number, shard: number, offset: number, entry: number): boolean {
   if (reading.state === 'following') return true
   const isFrom = (rows: readonly Positions[]): boolean => {
-    const row = rows[lane] ?? rows[0]!
+    const row = rows[writeShard] ?? rows[0]!
     return offset > row[shard * 2]! || (offset === row[shard * 2] && entry >= row[shard * 2 + 1]!)
   }
   if (reading.state === 'skipping') return isFrom(reading.done)

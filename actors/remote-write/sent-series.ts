@@ -22,7 +22,7 @@ export class SentSeries {
   #starts = new Uint32Array(1024)
   /** 0 if relabeling has dropped the series. */
   #lengths = new Uint32Array(1024)
-  /** Determines the lane of a series, modulo the number of lanes. Depends only on the labels in the log. */
+  /** Determines the write shard of a series, modulo the number of write shards. Depends only on the labels in the log. */
   hashes = new Uint32Array(1024)
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)

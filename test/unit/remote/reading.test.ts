@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { begun, isToSend, readTo, repeated } from '../../../actors/remote-write/reading.ts'
 
-// two lanes, one log shard: record and entry
+// two write shards, one log shard: record and entry
 const done = [Float64Array.of(10, 2), Float64Array.of(12, 0)]
 const sending = [Float64Array.of(11, 1), Float64Array.of(12, 0)]
 const repeating = { state: 'repeating', positions: { done, sending } }
@@ -13,8 +13,12 @@ it.each([
   ['no request was under way', () => begun({ done, sending: done }), { state: 'skipping', done }],
   ['the request has been answered', () => repeated(repeating), { state: 'skipping', done: sending }],
   ['a request is made again, however far the log was read', () => readTo(repeating, Float64Array.of(99, 0)), repeating],
-  ['one lane is not past its place', () => readTo({ state: 'skipping', done }, Float64Array.of(11, 0)), { state: 'skipping', done }],
-  ['all lanes are past their places', () => readTo({ state: 'skipping', done }, Float64Array.of(12, 0)), following],
+  [
+    'one write shard is not past its position',
+    () => readTo({ state: 'skipping', done }, Float64Array.of(11, 0)),
+    { state: 'skipping', done },
+  ],
+  ['all write shards are past their positions', () => readTo({ state: 'skipping', done }, Float64Array.of(12, 0)), following],
   ['there is nothing to repeat', () => repeated(following), following],
 ])('%s', (_, step, expected) => expect(step()).toEqual(expected))
 
@@ -25,7 +29,7 @@ it.each([
   [{ state: 'skipping', done }, 1, [[12, 0], [12, 1]]],
   [{ state: 'skipping', done: [done[1]] }, 1, [[12, 0], [12, 1]]],
   [following, 1, [[9, 0], [10, 1], [10, 2], [10, 9], [11, 0], [11, 1], [12, 0], [12, 1]]],
-])('%j sends with lane %i: %j', (reading, lane, expected) => {
+])('%j sends with write shard %i: %j', (reading, writeShard, expected) => {
   const entries = [[9, 0], [10, 1], [10, 2], [10, 9], [11, 0], [11, 1], [12, 0], [12, 1]]
-  expect(entries.filter(([offset, entry]) => isToSend(reading, lane, 0, offset, entry))).toEqual(expected)
+  expect(entries.filter(([offset, entry]) => isToSend(reading, writeShard, 0, offset, entry))).toEqual(expected)
 }) // prettier-ignore

@@ -1,12 +1,12 @@
-// Determines the number of an endpoint's lanes. Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
+// Determines the number of an endpoint's write shards. Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { EndpointMetrics } from './metrics.ts'
 
 export const ratesEveryMs = 10_000
 const weight = 0.2
-/** The share of the backlog that the lanes should send per second. */
+/** The share of the backlog that the write shards should send per second. */
 const catchUp = 0.05
-/** The number of lanes is only changed if the desired number differs by more than this share. */
+/** The number of write shards is only changed if the desired number differs by more than this share. */
 const tolerance = 0.3
 
 class MovingRate {
@@ -18,7 +18,7 @@ class MovingRate {
 }
 
 /** The average numbers of received and sent entries per second, over about the last minute. */
-export class LaneRates {
+export class WriteShardRates {
   /** The number of entries that were read since the last calculation. */
   in = 0
   /** The time of the newest sample that was read. */
@@ -28,24 +28,24 @@ export class LaneRates {
   readonly #busy = new MovingRate()
   readonly #dropped = new MovingRate()
 
-  /** The number of lanes that would keep up and reduce the backlog, not rounded. */
-  desired(sent: EndpointMetrics, tookMs: number, lanes: number, behindMs: number): number {
+  /** The number of write shards that would keep up and reduce the backlog, not rounded. */
+  desired(sent: EndpointMetrics, tookMs: number, writeShards: number, behindMs: number): number {
     const perSecond = (count: number): number => (count * 1000) / tookMs
     const read = this.#in.add(perSecond(this.in))
     const out = this.#out.add(perSecond(sent.out))
     const busy = this.#busy.add(perSecond(sent.outMs / 1000))
     const dropped = this.#dropped.add(perSecond(sent.droppedByRules))
     this.in = sent.out = sent.outMs = sent.droppedByRules = 0
-    if (out <= 0) return lanes
+    if (out <= 0) return writeShards
     const kept = read * (out / (dropped + out))
     return (busy / out) * (kept + catchUp * kept * (behindMs / 1000))
   }
 }
 
-export function desiredLanes(desired: number, lanes: number, behindMs: number, queue: RemoteWriteOptions['queue']): number {
-  if (desired > lanes * (1 - tolerance) && desired < lanes * (1 + tolerance)) return lanes
+export function desiredWriteShards(desired: number, writeShards: number, behindMs: number, queue: RemoteWriteOptions['queue']): number {
+  if (desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)) return writeShards
   const wanted = Math.ceil(desired)
-  // with fewer lanes, the backlog would grow
-  if (wanted < lanes && behindMs > ratesEveryMs) return lanes
+  // with fewer write shards, the backlog would grow
+  if (wanted < writeShards && behindMs > ratesEveryMs) return writeShards
   return Math.min(Math.max(wanted, queue.minShards, 1), Math.max(queue.maxShards, 1))
 }

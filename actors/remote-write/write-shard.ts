@@ -1,5 +1,5 @@
-// One of the parallel senders of an endpoint. It builds a request, and sends complete ones from a bounded queue, one after the
-// other. All samples of a series go through the same lane, so they arrive in order.
+// A remote-write shard (Prometheus' term, unrelated to storage shards): one of the parallel senders of an endpoint. It builds a request, and sends complete ones from a bounded queue, one after the
+// other. All samples of a series go through the same write shard, so they arrive in order.
 //
 //   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
 //                                                                    │ ▲
@@ -24,11 +24,11 @@ type Request = Readonly<{
   counts: Readonly<Record<SampleKind, number>>
   /** The time of the newest sample. */
   newestMs: number
-  /** The lane's positions in the log after this request. */
+  /** The write shard's positions in the log after this request. */
   after: Positions
 }>
 
-export type LaneDependencies = Readonly<{
+export type WriteShardDependencies = Readonly<{
   options: RemoteWriteOptions
   builder: WriteRequestBuilder
   client: HttpClient
@@ -45,11 +45,11 @@ export type LaneDependencies = Readonly<{
   log: Pick<SendableLog, 'repeatedUntil'>
 }>
 
-export class Lane {
+export class WriteShard {
   /** All entries before these positions have been handled. Not updated while nothing is pending, because then the reader's positions apply. */
   positions: Positions
   readonly builder: WriteRequestBuilder
-  readonly #deps: LaneDependencies
+  readonly #deps: WriteShardDependencies
   #queue: Request[] = []
   #building: Record<SampleKind, number> = { samples: 0, exemplars: 0, histograms: 0 }
   #builtSinceMs = 0
@@ -61,7 +61,7 @@ export class Lane {
   readonly #hurry: Wake
   readonly #cancel = new Cancel()
   #stopping = false
-  /** The lane's positions after the request that is being sent. */
+  /** The write shard's positions after the request that is being sent. */
   sendingTo: Positions | null = null
   /** If true, all added entries become one request, which is sent after `release`. */
   #isHeld: boolean
@@ -72,7 +72,7 @@ export class Lane {
   readonly ended: Promise<void>
 
   /** @param isHeld the added entries are those of a request that was being sent when the program ended: until `release`, they become one request. */
-  constructor(deps: LaneDependencies, positions: Positions, isHeld = false) {
+  constructor(deps: WriteShardDependencies, positions: Positions, isHeld = false) {
     this.#isHeld = isHeld
     this.#deps = deps
     this.builder = deps.builder
@@ -161,7 +161,7 @@ export class Lane {
     }
   }
 
-  /** Returns false if the lane ends before the request may be sent. */
+  /** Returns false if the write shard ends before the request may be sent. */
   async #mayBegin(): Promise<boolean> {
     for (;;) {
       const mayBegin = this.#deps.onSend()
@@ -170,7 +170,7 @@ export class Lane {
     }
   }
 
-  /** Repeats the request until it is answered or dropped. Returns false if the lane ends before. */
+  /** Repeats the request until it is answered or dropped. Returns false if the write shard ends before. */
   async #send(request: Request): Promise<boolean> {
     const { body, bytes, described, counts, newestMs } = request
     const { clock, options, metrics, logger, builder } = this.#deps
@@ -236,7 +236,7 @@ export class Lane {
     this.stop()
   }
 
-  /** Must be called after the lane has ended: its unsent entries are no longer counted as pending. */
+  /** Must be called after the write shard has ended: its unsent entries are no longer counted as pending. */
   forget(): void {
     const { metrics } = this.#deps
     for (const { counts } of this.#queue) for (const kind of kinds) metrics.pending[kind].inc(-counts[kind])
