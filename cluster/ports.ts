@@ -13,7 +13,7 @@ export interface Bus {
    * If there are several subscribers without a queue, all receive the request, and the first answer is returned. `deadlineMs` counts from now.
    */
   request(subject: string, message: BusMessage, deadlineMs: number): Promise<BusMessage>
-  /** Yields answers until the responder ends. The loop sends the question when it starts, and stops the responder when it is left. `deadlineMs` is for all of it. */
+  /** Yields answers until the responder ends. The loop sends the request when it starts, and stops the responder when it is left. `deadlineMs` is for all of it. */
   stream(subject: string, message: BusMessage, deadlineMs: number): AsyncIterable<BusMessage>
 }
 /** `body` is anything msgpackr or a structured clone can carry; `transfer` lists buffers in it that the sender gives away. */

@@ -3,7 +3,7 @@ import type { HistoryOverview } from '../../protocols/http/history-answers.ts'
 import type { ErrorCode } from '../../src/base/errors.ts'
 import type { HistoryOptions, HistoryStatus } from '../../src/history/history.ts'
 import type { HiveWindow } from '../../src/history/window.ts'
-import type { HistoryAnswer, HistoryIdentity, HistoryQuestion, LabelAnswer, LabelQuestion } from '../../src/history/reader.ts'
+import type { HistoryAnswer, HistoryIdentity, HistoryRequest, LabelAnswer, LabelRequest } from '../../src/history/reader.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
@@ -17,8 +17,8 @@ export type HistorySetup = Readonly<{
 export type HistoryCalls = Readonly<{
   /** Lists the bucket. Fails if the bucket can't be used. */
   list: [null, null]
-  read: [HistoryQuestion, HistoryAnswer]
-  labelTexts: [LabelQuestion, LabelAnswer]
+  read: [HistoryRequest, HistoryAnswer]
+  labelTexts: [LabelRequest, LabelAnswer]
   identify: [HistoryIdentity, null]
   /** Uploads the waiting blocks. */
   upload: [null, null]

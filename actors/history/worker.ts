@@ -10,7 +10,7 @@ import type { WorkerPort } from '../../src/ports/compute.ts'
 import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, ToHistory } from './protocol.ts'
 
 type Handlers = Readonly<{
-  [Name in HistoryCall]: (question: HistoryCalls[Name][0], cancel: Cancel) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
+  [Name in HistoryCall]: (request: HistoryCalls[Name][0], cancel: Cancel) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
 }>
 
 export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<BucketPorts, 'userAgent'>): void {
@@ -22,8 +22,8 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
   const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
   const handlers: Handlers = {
     list: async () => (await history.list(), null),
-    read: (question, cancel) => history.read(question, cancel),
-    labelTexts: (question, cancel) => history.labelTexts(question, cancel),
+    read: (request, cancel) => history.read(request, cancel),
+    labelTexts: (request, cancel) => history.labelTexts(request, cancel),
     identify: (identity) => (history.identify(identity), null),
     upload: async () => (await history.upload(), null),
     ship: async (window) => (await history.ship(window), null),
@@ -43,7 +43,7 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
     const { id, name, body } = message
     const cancel = new Cancel()
     running.set(id, cancel)
-    const handler = handlers[name] as (question: unknown, cancel: Cancel) => unknown
+    const handler = handlers[name] as (request: unknown, cancel: Cancel) => unknown
     Promise.resolve()
       .then(() => handler(body, cancel))
       .then(

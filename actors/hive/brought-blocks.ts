@@ -75,7 +75,7 @@ export class BroughtBlocks {
     try {
       const { number } = membership
       if (node === number) await this.#place()
-      else await peers.ask(node, { kind: 'bring', from: number, files: this.#files() }, deadlineMs)
+      else await peers.request(node, { kind: 'bring', from: number, files: this.#files() }, deadlineMs)
       disk.write(this.#marker(node), new Uint8Array(0))
     } catch (thrown) {
       if (this.#stopped) return

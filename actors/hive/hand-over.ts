@@ -24,7 +24,7 @@ export async function handOver(
   offset: number,
   isWanted: () => boolean,
 ): Promise<HandedOver> {
-  const span = await workers.askOwner(shard, operations.since, { shard, offset })
+  const span = await workers.requestOwner(shard, operations.since, { shard, offset })
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
   const write = async (series: readonly SeriesColumns[]): Promise<void> => {
@@ -40,7 +40,7 @@ export async function handOver(
   }
   for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
     const range = { matchers: everything, startMs, endMs: startMs + spanMs - 1, samplesMax: Infinity }
-    const answers = (await workers.askAbout([shard], operations.samples, range)).flat()
+    const answers = (await workers.requestAbout([shard], operations.samples, range)).flat()
     for (let from = 0; from < answers.length;) {
       let to = from
       let count = 0

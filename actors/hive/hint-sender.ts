@@ -10,8 +10,8 @@ import type { Spool } from './spool.ts'
 
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied'>
-  workers: Pick<StorageWorkers, 'askOwner'>
-  peers: Readonly<{ ask(node: number, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
+  workers: Pick<StorageWorkers, 'requestOwner'>
+  peers: Readonly<{ request(node: number, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
   membership: Membership
   clock: Clock
 }>
@@ -136,7 +136,7 @@ export class HintSender {
       if (bytes > requestBytesMax) break
     }
     const request: HintRequest = { kind: 'early', records, after }
-    const answer = node === membership.number ? showHinted(workers, request) : peers.ask(node, request, deadlineMs)
+    const answer = node === membership.number ? showHinted(workers, request) : peers.request(node, request, deadlineMs)
     const lacking = ((await answer) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
     // a node that has refused even the first record has no replica yet, and is asked again later
@@ -150,7 +150,7 @@ export async function showHinted(workers: HintSenderDependencies['workers'], { r
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(
     shards.map((shard) =>
-      workers.askOwner(shard, operations.showEarly, {
+      workers.requestOwner(shard, operations.showEarly, {
         shard,
         after: after.filter((one) => one.shard === shard),
         records: records.flatMap((one) => (one.shard === shard ? [one.record] : [])),

@@ -17,7 +17,7 @@ import type { Peers } from './peers.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
-  ask<Q, A>(operation: Operation<Q, A>, question: Q, about: Asked, signal?: Cancellation): Promise<A[]>
+  request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Offset of the last record this node has written to a shard. */
   written(shard: number): number
   /** For how long the NATS servers have answered nothing about the logs, or taken no records. */
@@ -30,7 +30,7 @@ export interface OwnReplicas {
   view(shards: readonly number[], revision: number): Promise<PeerView>
 }
 /** `isLookedUp`: first request the ends of the logs from the servers. `isPatient`: no other node could answer. `isPartial`: replicas without the oldest records may answer. */
-export type Asked = Readonly<{
+export type ReadOptions = Readonly<{
   shards: readonly number[]
   offsets: readonly number[]
   isLookedUp: boolean
@@ -114,7 +114,7 @@ export class HiveHolders implements SeriesHolders {
     })
   }
 
-  async askAll<Q, A>(operation: Operation<Q, A>, question: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
+  async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
     const answers: A[] = []
     /** Shards that no node with an in-sync replica answers for. */
     const lost: number[] = []
@@ -148,7 +148,7 @@ export class HiveHolders implements SeriesHolders {
         appendAll(lost, without)
       }
       open = []
-      const outcomes = await Promise.allSettled(shares.map((share) => this.#ask(share, view, operation, question, signal)))
+      const outcomes = await Promise.allSettled(shares.map((share) => this.#request(share, view, operation, request, signal)))
       outcomes.forEach((outcome, i) => {
         const { node, shards } = shares[i]!
         if (outcome.status === 'fulfilled') {
@@ -171,7 +171,7 @@ export class HiveHolders implements SeriesHolders {
         appendAll(open, shards)
       })
     }
-    if (gaps !== undefined && lost.length > 0) appendAll(answers, await this.#askPartial(lost, operation, question, gaps, signal))
+    if (gaps !== undefined && lost.length > 0) appendAll(answers, await this.#requestPartial(lost, operation, request, gaps, signal))
     if (answers.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return answers
   }
@@ -196,10 +196,10 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Reads shards that no node has whole from living nodes with partial replicas. */
-  async #askPartial<Q, A>(
+  async #requestPartial<Q, A>(
     lost: readonly number[],
     operation: Operation<Q, A>,
-    question: Q,
+    request: Q,
     gaps: Gaps,
     signal?: Cancellation,
   ): Promise<A[]> {
@@ -210,14 +210,14 @@ export class HiveHolders implements SeriesHolders {
       if (node === undefined) gaps.lacksAll(shard)
       else byNode.set(node, [...(byNode.get(node) ?? []), shard])
     }
-    const ask = async ([node, shards]: [number, number[]]): Promise<A[]> => {
+    const sendRequest = async ([node, shards]: [number, number[]]): Promise<A[]> => {
       const lacking = async (): Promise<Map<number, number>> =>
-        new Map((await this.#ask({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, true)).flat())
+        new Map((await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, true)).flat())
       try {
         const before = gaps.needsWholeRange ? await lacking() : new Map<number, number>()
         const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
         const found =
-          used.length === 0 ? [] : await this.#ask({ node, shards: used, isLookedUp: true }, null, operation, question, signal, true)
+          used.length === 0 ? [] : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, true)
         const after = await lacking()
         for (const shard of shards) {
           if (!used.includes(shard)) gaps.lacksAll(shard)
@@ -230,7 +230,7 @@ export class HiveHolders implements SeriesHolders {
         return []
       }
     }
-    return (await Promise.all(Array.from(byNode, ask))).flat()
+    return (await Promise.all(Array.from(byNode, sendRequest))).flat()
   }
 
   /** An unresponsive node may still answer by HTTP, for example if it has moved to other servers. */
@@ -240,7 +240,7 @@ export class HiveHolders implements SeriesHolders {
     if (this.#lost.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
     this.#pingedMs = this.#clock.monotonicMs()
     const ping = async (node: number): Promise<void> => {
-      await this.#peers.ask(node, { kind: 'ping' }, viewDeadlineMs)
+      await this.#peers.request(node, { kind: 'ping' }, viewDeadlineMs)
       for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
     }
     const unresponsive = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
@@ -253,18 +253,23 @@ export class HiveHolders implements SeriesHolders {
     return !isPartitioned && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
   }
 
-  #ask<Q, A>(
+  #request<Q, A>(
     { node, shards, isLookedUp }: Share,
     view: View | null,
     operation: Operation<Q, A>,
-    question: Q,
+    request: Q,
     signal?: Cancellation,
     isPartial = false,
   ): Promise<A[]> {
     const offsets = shards.map((shard) => Math.max(this.#own.written(shard), view?.ends.get(shard) ?? 0))
     const about = { shards, offsets, isLookedUp, isPatient: view !== null, isPartial }
-    if (node === this.#membership.number) return this.#own.ask(operation, question, about, signal)
-    return this.#peers.ask(node, { kind: 'ask', operation: operation.name, question, ...about }, deadlineMs, signal) as Promise<A[]>
+    if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
+    return this.#peers.request(
+      node,
+      { kind: 'ask', operation: operation.name, question: request, ...about },
+      deadlineMs,
+      signal,
+    ) as Promise<A[]>
   }
 
   /** Asks all reachable nodes for their knowledge: this node may have missed changes of replicas, and the ends of the logs. */
@@ -278,11 +283,11 @@ export class HiveHolders implements SeriesHolders {
     const reached = new Set<number>()
     const spooled: SpooledId[] = []
     const forgetful = shards.map((): number[] => [])
-    const ask = async (node: number): Promise<void> => {
+    const sendRequest = async (node: number): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
       const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
-      const known = await (own ? this.#own.view(shards, table.revision) : this.#peers.ask(node, request, deadlineMs)).catch(
+      const known = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
         (thrown: unknown) => {
           this.#polledMs.set(node, this.#clock.monotonicMs())
           throw thrown
@@ -319,7 +324,7 @@ export class HiveHolders implements SeriesHolders {
     const members = table.nodes.filter((one) => one.state !== 'left')
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // a node that does not answer adds nothing
-    await Promise.allSettled(nodes.map((one) => ask(one.number)))
+    await Promise.allSettled(nodes.map((one) => sendRequest(one.number)))
     // even a node that was unresponsive before may write: it may have returned behind a split
     const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
     // the table that was just learned may name more nodes
@@ -348,14 +353,15 @@ export class HiveHolders implements SeriesHolders {
   /** Asks nodes whether their replicas show the last records that writers keep: a node that has restarted, or could not be reached, gets these a little later. */
   async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
-    const ask = async (node: number): Promise<[number, readonly number[]]> => {
+    const request = async (node: number): Promise<[number, readonly number[]]> => {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !reached.has(node)) return [node, all]
-      const answer = node === number ? this.#own.lacks(after) : this.#peers.ask(node, { kind: 'early', records: [], after }, viewDeadlineMs)
+      const answer =
+        node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
       return [node, ((await answer.catch(() => all)) as number[] | null) ?? []]
     }
-    return new Map(await Promise.all(table.nodes.map((one) => ask(one.number))))
+    return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }
 
   /** Assigns shards to nodes. `without`: shards for which no node remains. */

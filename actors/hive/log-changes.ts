@@ -21,7 +21,7 @@ export type LogChangesDependencies = Readonly<{
   clock: Clock
   random: Pick<Rng, 'next'>
   logger: Logger
-  ask: Peers['ask']
+  request: Peers['request']
   /** Writes this node's replica to its disk; false if this fails. */
   save: (shard: number) => Promise<boolean>
   /** The last record of this node that a replica is known to have applied. */
@@ -46,7 +46,7 @@ type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyM
 const pollEveryMs = 1_000
 /** Servers that have just started may not know all their streams yet. */
 const pollsMin = 3
-const askMs = 3_000
+const requestMs = 3_000
 /** How long to wait for an unresponsive node with a replica: it may have more records. */
 const unresponsiveMsMax = 10_000
 /** How long to wait for a node that has more records but begins no log: it may be partitioned from the servers. */
@@ -136,11 +136,13 @@ export class LogChanges {
    * @param base the offset after which the current log began: only records up to there can be lost; 0 if the log itself is lost.
    */
   async #gone(shard: number, row: TableRow, { offset }: ReplicaPosition, base: number): Promise<GoneRecords | undefined> {
-    const { membership, clock, ask, appliedTo, newestMs, isTorn } = this.#deps
+    const { membership, clock, request, appliedTo, newestMs, isTorn } = this.#deps
     const { table, number } = membership
     const others = table.nodes.filter((node) => node.state !== 'left' && node.number !== number && membership.isAlive(node.number))
     const views = await Promise.allSettled(
-      others.map((node) => ask(node.number, { kind: 'look', shards: [shard], revision: table.revision }, askMs) as Promise<PeerView>),
+      others.map(
+        (node) => request(node.number, { kind: 'look', shards: [shard], revision: table.revision }, requestMs) as Promise<PeerView>,
+      ),
     )
     const appliedOffsets = views.map((view) => (view.status === 'fulfilled' ? (view.value.applied?.[0] ?? 0) : 0))
     const applied = base > 0 ? [base] : [appliedTo(shard), ...appliedOffsets]
@@ -160,13 +162,13 @@ export class LogChanges {
 
   /** How far the in-sync replicas of other nodes are. `offsets`: by node, with partial replicas and those that the table no longer names. */
   async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
-    const { membership, ask } = this.#deps
+    const { membership, request } = this.#deps
     const { number, table } = membership
     const positions: OtherPosition[] = []
     const offsets = new Map<number, number>()
     let isUnresponsive = false
     const poll = async (node: number): Promise<void> => {
-      const view = (await ask(node, { kind: 'look', shards: [shard], revision: table.revision }, askMs)) as PeerView
+      const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, requestMs)) as PeerView
       const position = view.places?.[0]
       if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return

@@ -68,7 +68,7 @@ export class PeerAnswers {
       case 'ask': {
         const operation = askable.get(request.operation)
         if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
-        return this.#deps.own.ask(operation, request.question, request, gone)
+        return this.#deps.own.request(operation, request.question, request, gone)
       }
       case 'early':
         return showHinted(this.#deps.workers, request)
@@ -103,7 +103,7 @@ export class PeerAnswers {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)
-    return { ...(await this.#newTransfer((directory) => workers.askOwner(shard, operations.linkShard, { shard, directory }))), until }
+    return { ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory }))), until }
   }
 
   /** Writes all samples of some shards in a window as blocks. */
@@ -113,7 +113,7 @@ export class PeerAnswers {
     return this.#newTransfer(async (directory) => {
       if (shards.length === 0) return []
       const about = { shards, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
-      await own.ask(operations.writeWindow, { directory, startMs, endMs }, about)
+      await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
       return filesBelow(disk, directory).map((path) => ({ name: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
     })
   }

@@ -45,7 +45,7 @@ export class Peers {
   }
 
   /** Throws the other node's error, or UNAVAILABLE if that node can't be reached or stops answering. */
-  async ask(node: number, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
+  async request(node: number, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
     const membership = this.#membership
     const { table } = membership
     const peer = nodeOf(table, node)
@@ -94,10 +94,10 @@ export class Peers {
    * the pings.
    */
   #whileReached(peer: ClusterNode, lost: () => void): () => void {
-    let timer = this.#clock.after(patienceMs, () => void ask())
+    let timer = this.#clock.after(patienceMs, () => void request())
     let isOver = false
     const startMs = this.#clock.monotonicMs()
-    const ask = async (): Promise<void> => {
+    const request = async (): Promise<void> => {
       try {
         const waitedMs = this.#clock.monotonicMs() - startMs
         const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
@@ -105,7 +105,7 @@ export class Peers {
         const answeringMs = status === 200 ? ((decodePeerMessage(body) as number | null) ?? Infinity) : 0
         if (isOver) return
         if (answeringMs < waitedMs) lost()
-        else timer = this.#clock.after(patienceMs, () => void ask())
+        else timer = this.#clock.after(patienceMs, () => void request())
       } catch {
         if (!isOver) lost()
       }

@@ -105,7 +105,7 @@ export class HiveRemoteWrite {
   /** Called when this node's replica of a shard continues in a log that begins at `first`. Stores the series that the refs stand for there, so that sending can begin there. */
   async begins(shard: number, first: number): Promise<void> {
     if (this.#senders.length === 0) return
-    const base = await this.#deps.workers.askOwner(shard, operations.announced, { shard })
+    const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
     await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
   }
 

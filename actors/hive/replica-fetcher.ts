@@ -41,7 +41,7 @@ export class ReplicaFetcher {
   ): Promise<{ release: () => Promise<void>; until: number }> {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
-    const { copy: transferId, files: all, until = 0 } = (await peers.ask(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
+    const { copy: transferId, files: all, until = 0 } = (await peers.request(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
     const reused = new Set<string>()
     for (const [block, own] of Map.groupBy(all, ({ name }) => blockOf(name))) {
       const path = `${dataDirectory}/${block}`
@@ -51,7 +51,7 @@ export class ReplicaFetcher {
     }
     const files = all.filter(({ name }) => !reused.has(blockOf(name)))
     const release = async (): Promise<void> =>
-      void (await peers.ask(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
+      void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
     const progress = { fetched: 0, all: files.reduce((sum, { bytes }) => sum + bytes, 0) }
     this.progress.set(shard, progress)
     try {
@@ -105,7 +105,7 @@ export class ReplicaFetcher {
     const file = disk.open(`${path}.part`, 'create')
     try {
       for (let position = 0; position < bytes;) {
-        const part = (await peers.ask(
+        const part = (await peers.request(
           from,
           { kind: 'read', copy: transferId, name, position, bytesMax: partBytes },
           deadlineMs,

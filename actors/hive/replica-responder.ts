@@ -9,7 +9,7 @@ import type { Membership } from '../membership/membership.ts'
 import type { Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { showHinted } from './hint-sender.ts'
-import { settledMs, type Asked, type OwnReplicas } from './hive-holders.ts'
+import { settledMs, type ReadOptions, type OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
 
@@ -59,10 +59,10 @@ export class ReplicaResponder implements OwnReplicas {
     return this.#deps.hiveLog.written(shard)
   }
 
-  async ask<Q, A>(
+  async request<Q, A>(
     operation: Operation<Q, A>,
-    question: Q,
-    { shards, offsets, isLookedUp, isPatient, isPartial = false }: Asked,
+    request: Q,
+    { shards, offsets, isLookedUp, isPatient, isPartial = false }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
@@ -88,7 +88,7 @@ export class ReplicaResponder implements OwnReplicas {
         await this.#untilApplied(shard, offset, isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs)
       }),
     )
-    const answers = await workers.askAbout(shards, operation, question, signal)
+    const answers = await workers.requestAbout(shards, operation, request, signal)
     // the answers may lack a replica that was dropped in the meantime
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)

@@ -25,7 +25,7 @@ export type ShardReplicasDependencies = Readonly<{
   handOver: (shard: number, offset: number, isWanted: () => boolean) => Promise<HandedOver>
   /** Whether a replica that ends at this offset was read from a snapshot, and lacks later records that its node had applied. */
   isTorn: (shard: number, offset: number) => boolean
-  peers: Pick<Peers, 'ask'>
+  peers: Pick<Peers, 'request'>
   clock: Clock
   logger: Logger
 }>
@@ -215,8 +215,8 @@ export class ShardReplicas {
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
     const about = { shards: [shard], offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
-      const question = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
-      const answer = await peers.ask(node, question, inSyncWaitMs).catch(() => null)
+      const request = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
+      const answer = await peers.request(node, request, inSyncWaitMs).catch(() => null)
       if (answer !== null) return true
     }
     return false
@@ -230,7 +230,7 @@ export class ShardReplicas {
     const startMs = clock.monotonicMs()
     const replica = this.#replicas[shard]!
     const { isOutdated } = replica
-    const isPartial = workers.holds(shard) && (await workers.askAbout([shard], operations.lacking, null)).flat().length > 0
+    const isPartial = workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
     let until = 0
     if (!workers.holds(shard) || isOutdated || isPartial) {
       const from = membership.table.rows[shard]!.ready.find((node) => node !== membership.number && membership.isAlive(node))

@@ -30,7 +30,7 @@ export type ShardSenderDependencies = Readonly<{
   hiveLog: HiveLog
   value: VersionedValue
   file: PositionsFile
-  ask: (node: number, request: PeerRequest, timeoutMs: number) => Promise<unknown>
+  request: (node: number, request: PeerRequest, timeoutMs: number) => Promise<unknown>
   remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
 }>
 
@@ -217,9 +217,9 @@ export class ShardSender {
     if (positions === null) return
     this.#untold = null
     const stored: StoredRecordsDependencies = {
-      since: (offset) => workers.askOwner(shard, operations.since, { shard, offset }),
+      since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
       samples: async (startMs, endMs) =>
-        (await workers.askAbout([shard], operations.samples, { matchers: everything, startMs, endMs, samplesMax: Infinity })).flat(),
+        (await workers.requestAbout([shard], operations.samples, { matchers: everything, startMs, endMs, samplesMax: Infinity })).flat(),
       base: (first) => {
         const offset = file.bases(shard).findLast((one) => one < first)
         return offset === undefined ? null : file.readBase(shard, offset)
@@ -246,9 +246,9 @@ export class ShardSender {
 
   /** The progress of remote write according to the most advanced node. `isSure`: all living nodes have answered. */
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
-    const { shard, membership, ask } = this.#deps
+    const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
-    const answers = await Promise.allSettled(others.map(({ number }) => ask(number, { kind: 'sent', shard }, baseDeadlineMs)))
+    const answers = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, baseDeadlineMs)))
     const known = answers.flatMap((answer) =>
       answer.status === 'fulfilled' && answer.value instanceof Uint8Array ? [decodeSent(answer.value)] : [],
     )
@@ -276,7 +276,7 @@ export class ShardSender {
 
   #announced(): Promise<Base> {
     const { shard, workers } = this.#deps
-    return workers.askOwner(shard, operations.announced, { shard })
+    return workers.requestOwner(shard, operations.announced, { shard })
   }
 
   /** Keeps a base from before the first record that the sender still needs, and the log from there on. */
@@ -309,7 +309,7 @@ export class ShardSender {
 
   /** Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from another node. */
   async #ensureBase(needed: number, owner = 0): Promise<void> {
-    const { shard, file, hiveLog, log, membership, ask, remoteWrite } = this.#deps
+    const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
     for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
     if (file.bases(shard).length === 0) await this.#takeBase()
     const oldest = file.bases(shard)[0]
@@ -320,7 +320,7 @@ export class ShardSender {
       // nodes with a replica are asked even if they seem dead, because this node may not have received their heartbeats yet
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
       try {
-        const base = (await ask(node, { kind: 'base', shard, before: needed }, baseDeadlineMs)) as Base | null
+        const base = (await request(node, { kind: 'base', shard, before: needed }, baseDeadlineMs)) as Base | null
         if (base === null) continue
         await file.writeBase(shard, base, remoteWrite.clock.nowMs())
         return hiveLog.keepFrom(shard, base.offset + 1)

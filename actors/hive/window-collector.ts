@@ -12,7 +12,7 @@ import type { Peers } from './peers.ts'
 
 export type WindowCollectorDependencies = Readonly<{
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
-  peers: Pick<Peers, 'ask'>
+  peers: Pick<Peers, 'request'>
   fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
   /** What this node gives itself. */
   own: Pick<PeerAnswers, 'window' | 'take'>
@@ -43,13 +43,13 @@ export async function collectWindow(
       own.take(transfer.copy, target)
       files = transfer.files
     } else {
-      const transfer = (await peers.ask(node, request, deadlineMs)) as FileTransfer | null | undefined
+      const transfer = (await peers.request(node, request, deadlineMs)) as FileTransfer | null | undefined
       // nodes with an older version do not know this request
       if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
       try {
         await fetcher.fetchGiven(node, transfer, target)
       } finally {
-        await peers.ask(node, { kind: 'release', copy: transfer.copy }, deadlineMs).catch(() => {})
+        await peers.request(node, { kind: 'release', copy: transfer.copy }, deadlineMs).catch(() => {})
       }
       files = transfer.files
     }

@@ -20,15 +20,15 @@ export class LabelLists {
   }
 
   /** The caller has to call `releasePages` with the data when the answer has been sent. */
-  async ask(request: ListRequest, signal: Cancellation): Promise<ListAnswer> {
-    if (request.matchers.length > 0 || request.kind === 'series') return this.#workers.ask(0, operations.listed, request, signal)
+  async request(request: ListRequest, signal: Cancellation): Promise<ListAnswer> {
+    if (request.matchers.length > 0 || request.kind === 'series') return this.#workers.request(0, operations.listed, request, signal)
     const key = `${request.kind} ${request.limit} ${request.name}`
     const kept = this.#kept.get(key)
     if (kept !== undefined) {
       if (this.#holds(kept.holds, request)) return kept.answer
       this.#kept.delete(key)
     }
-    const answer = await this.#workers.ask(0, operations.listed, request, signal)
+    const answer = await this.#workers.request(0, operations.listed, request, signal)
     // The memory pages of the answer will be reused, so the cache needs a copy
     if (answer.holds === null || answer.data.length !== 1) return answer
     const { buffer, length } = answer.data[0]!

@@ -29,7 +29,7 @@ import type { CostResponse, LeavesRequest, QueryRequest, QueryResponse, SampleCo
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
   workers: StorageWorkers
-  /** Answer questions about series: the same workers or, in a hive, all nodes. */
+  /** Answer requests about series: the same workers or, in a hive, all nodes. */
   holders: SeriesHolders
   /** Other servers that may have series for a query. */
   remote?: RemoteRead
@@ -203,7 +203,7 @@ export class QueryService {
   /** The newest float of each matching series in the range, which may be a staleness marker. */
   async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
     const gaps = new Gaps({ startMs })
-    const answers = await this.#options.holders.askAll(operations.lastFloats, { matchers, startMs, endMs }, signal, gaps)
+    const answers = await this.#options.holders.requestAll(operations.lastFloats, { matchers, startMs, endMs }, signal, gaps)
     const lacks = gaps.isEmpty ? {} : { lacks: gaps.warnings() }
     if (answers.length === 1) return { ...answers[0]!, ...lacks }
     return {
@@ -363,7 +363,7 @@ export class QueryService {
     const { workers, holders, remote, history } = this.#options
     if (workers.count > 1 || holders !== workers || remote?.isOn === true || history !== undefined)
       return this.#inStages<T>(request, signal, span)
-    return (await workers.ask(0, operations.query, request, signal)) as T
+    return (await workers.request(0, operations.query, request, signal)) as T
   }
 
   async #inStages<T>(request: QueryRequest, signal: Cancellation, span: Span | null): Promise<T> {
@@ -371,7 +371,7 @@ export class QueryService {
     const warnings = new Set<string>()
     const lacks = new Set<string>()
     const coordinator = this.#turn++ % workers.count
-    let stage = await workers.ask(coordinator, operations.queryStart, request, signal)
+    let stage = await workers.request(coordinator, operations.queryStart, request, signal)
     let id: number | null = null
     try {
       while (stage.kind === 'leaves') {
@@ -392,11 +392,11 @@ export class QueryService {
           leaves = { ...leaves, localFromMs, remote: stage.leaves.map((_, i) => [...(leaves.remote?.[i] ?? []), ...past.series[i]!]) }
         }
         const gaps = gapsOf(stage.leaves, request.form === 'vector')
-        const results = await holders.askAll(operations.runLeaves, leaves, signal, gaps)
+        const results = await holders.requestAll(operations.runLeaves, leaves, signal, gaps)
         if (!gaps.isEmpty) for (const text of gaps.warnings()) lacks.add(text)
         if (lacks.size > 0 && request.partialResponse === false) throw new PromhiveError('UNAVAILABLE', [...lacks].join('; '))
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
-        stage = await workers.ask(
+        stage = await workers.request(
           coordinator,
           operations.queryProvide,
           { id, results, hidden: past?.hidden ?? [] },
@@ -412,7 +412,7 @@ export class QueryService {
       const annotated = { ...answer, warnings: [...answer.warnings, ...warnings, ...lacks] }
       return (lacks.size === 0 ? annotated : { ...annotated, lacks: [...lacks] }) as T
     } finally {
-      if (id !== null) await workers.ask(coordinator, operations.queryDrop, { id }).catch(() => {})
+      if (id !== null) await workers.request(coordinator, operations.queryDrop, { id }).catch(() => {})
     }
   }
 

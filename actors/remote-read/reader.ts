@@ -94,7 +94,7 @@ export class RemoteRead {
         try {
           const asked = await this.#askedOf(endpoint, wanted)
           if (asked.length === 0) return
-          const results = await this.#ask(endpoint, asked, signal, within)
+          const results = await this.#request(endpoint, asked, signal, within)
           results.forEach((found, i) => appendAll(series[asked[i]!.index]!, found))
         } catch (thrown) {
           const warning = `remote_read: ${messageOf(thrown)}`
@@ -127,7 +127,7 @@ export class RemoteRead {
     return this.#localStart.ms
   }
 
-  async #ask(endpoint: Endpoint, asked: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<SeriesColumns[][]> {
+  async #request(endpoint: Endpoint, asked: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<SeriesColumns[][]> {
     const { options, name, url, external, client } = endpoint
     const { clock, userAgent } = this.#deps
     // Series that the other server got from here have the external labels, while series in this storage do not

@@ -44,7 +44,7 @@ export class SeriesMetadata {
   /** The metadata for a series with this name; null if it is not known yet, or doesn't exist. */
   readonly of = (name: string): SentMetadata | null => {
     const known = this.#known.get(name) ?? this.#family(name)
-    if (known === null) this.#ask()
+    if (known === null) this.#request()
     return known
   }
 
@@ -63,14 +63,14 @@ export class SeriesMetadata {
     if (this.#knownMs > appendedMs) return
     const leftMs = this.#askedMs + 1000 - clock.monotonicMs()
     if (leftMs > 0) await clock.sleep(leftMs)
-    await this.#askNow()
+    await this.#requestNow()
   }
 
-  #ask(): void {
-    if (this.#asking === null && this.#deps.clock.monotonicMs() - this.#askedMs >= this.#waitMs) void this.#askNow()
+  #request(): void {
+    if (this.#asking === null && this.#deps.clock.monotonicMs() - this.#askedMs >= this.#waitMs) void this.#requestNow()
   }
 
-  #askNow(): Promise<void> {
+  #requestNow(): Promise<void> {
     const { metadata, clock, everyMs } = this.#deps
     const startedMs = clock.nowMs()
     const done = (): void => {

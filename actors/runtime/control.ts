@@ -30,7 +30,7 @@ export class ControlPlane {
   }
 
   /** Answers requests on a channel. Errors go back to the caller; other than PromhiveErrors, they are bugs and also logged. Returns a function that unsubscribes. */
-  answer<Q, A>(channel: Channel<Q, A>, handler: (question: Q) => A | Promise<A>): () => void {
+  answer<Q, A>(channel: Channel<Q, A>, handler: (request: Q) => A | Promise<A>): () => void {
     const { bus, logger } = this.#deps
     const answered = this.#answered.labels(channel.name)
     const failed = this.#failed.labels(channel.name)
@@ -59,8 +59,8 @@ export class ControlPlane {
   }
 
   /** Asks a node, by default this one. Rejects with that node's error, UNAVAILABLE where no node answers, or QUERY_TIMEOUT after the deadline. */
-  async ask<Q, A>(channel: Channel<Q, A>, question: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
-    return (await this.#deps.bus.request(subjectOf(node, channel), { body: question }, deadlineMs)).body as A
+  async request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
+    return (await this.#deps.bus.request(subjectOf(node, channel), { body: request }, deadlineMs)).body as A
   }
 
   /** Sends a message to a node without waiting for an answer. */

@@ -1,5 +1,5 @@
 // Manages all scraping of a process. Takes the jobs of a configuration and the target groups from discovery, and has a pool for each job.
-// Also answers the questions of the API.
+// Also answers the requests of the API.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'

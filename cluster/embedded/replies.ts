@@ -139,11 +139,16 @@ class Answers implements ReplyTarget {
   }
 }
 
-/** Makes a bus's `request`, as `askMany` makes its `stream`. @param ask brings the question to its responders. */
-export async function askOne(clock: Clock, subject: string, deadlineMs: number, ask: (target: ReplyTarget) => void): Promise<BusMessage> {
+/** Makes a bus's `request`, as `requestMany` makes its `stream`. @param request brings the request to its responders. */
+export async function askOne(
+  clock: Clock,
+  subject: string,
+  deadlineMs: number,
+  request: (target: ReplyTarget) => void,
+): Promise<BusMessage> {
   const answers = new Answers(clock, subject, deadlineMs)
   try {
-    ask(answers)
+    request(answers)
     const answer = await answers.next()
     if (answer === null) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: the responder ended without an answer`, { subject })
     return answer
@@ -156,11 +161,11 @@ export async function* askMany(
   clock: Clock,
   subject: string,
   deadlineMs: number,
-  ask: (target: ReplyTarget) => void,
+  request: (target: ReplyTarget) => void,
 ): AsyncGenerator<BusMessage, void, undefined> {
   const answers = new Answers(clock, subject, deadlineMs)
   try {
-    ask(answers)
+    request(answers)
     for (let message = await answers.next(); message !== null; message = await answers.next()) yield message
   } finally {
     answers.leave()

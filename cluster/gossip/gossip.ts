@@ -74,7 +74,7 @@ export class Gossip {
       probeIntervalMs: options.probeIntervalMs,
       probeTimeoutMs: options.probeTimeoutMs,
       send: (messages, to) => this.#send(messages.map(encodeMessage), to),
-      askByStream: (ping, to, timeoutMs) => this.ask(ping, to, timeoutMs).catch(() => false),
+      requestByStream: (ping, to, timeoutMs) => this.request(ping, to, timeoutMs).catch(() => false),
       answered: events.answered,
     })
     this.#scheduleExchange(rng.next() * options.pushPullIntervalMs)
@@ -208,7 +208,7 @@ export class Gossip {
   }
 
   /** Whether the member at an address has this name. @throws PromhiveError if no member answers */
-  async ask(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
+  async request(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
       await stream.write(encodeStreamMessage(encodeMessage(ping), this.#deps.options.label))

@@ -17,11 +17,11 @@ export type ProberOptions = Readonly<{
   probeTimeoutMs: number
   send: (messages: readonly Message[], to: NodeAddress) => void
   /** Pings a member over a stream; resolves with whether it answered. */
-  askByStream: (ping: PingMessage, to: NodeAddress, timeoutMs: number) => Promise<boolean>
+  requestByStream: (ping: PingMessage, to: NodeAddress, timeoutMs: number) => Promise<boolean>
   answered: (name: string, seconds: number) => void
 }>
 
-type Asked = { ack: () => void; nack: () => void }
+type PendingProbe = { ack: () => void; nack: () => void }
 
 const helpersMax = 3
 /** At the worst, a probe takes eight times the interval. */
@@ -31,7 +31,7 @@ export class Prober {
   /** 0 = well. */
   health = 0
   readonly #options: ProberOptions
-  readonly #asked = new Map<number, Asked>()
+  readonly #asked = new Map<number, PendingProbe>()
   #sequence = 0
   #order: string[] = []
   #timer: Timer | null = null
@@ -73,7 +73,7 @@ export class Prober {
   }
 
   async #probe(name: string): Promise<void> {
-    const { members, self, clock, probeIntervalMs, probeTimeoutMs, send, askByStream, answered } = this.#options
+    const { members, self, clock, probeIntervalMs, probeTimeoutMs, send, requestByStream, answered } = this.#options
     const { address, state, incarnation } = members.find(name)!
     const sequence = this.#next()
     const ping: PingMessage = { kind: 'ping', sequence, node: name, source: self.address, sourceNode: self.name }
@@ -98,7 +98,7 @@ export class Prober {
     const helpers = members.others(helpersMax, 'alive', name)
     for (const helper of helpers) send([{ ...ping, kind: 'indirectPing', target: address, nack: true }], helper.address)
     const leftMs = Math.max(0, startMs + wholeMs - clock.monotonicMs())
-    const byStream = askByStream(ping, address, leftMs)
+    const byStream = requestByStream(ping, address, leftMs)
     if ((await done) || (await byStream)) return this.worsen(-1)
     this.worsen(helpers.length === 0 ? 1 : helpers.length - nacks)
     if (!this.#closed) members.suspect({ kind: 'suspect', node: name, incarnation, from: self.name })

@@ -123,13 +123,13 @@ export class Reconnector {
     return (await late).map((address) => ({ host: address, port }))
   }
 
-  #ask(name: string, address: NodeAddress): Promise<boolean> {
+  #request(name: string, address: NodeAddress): Promise<boolean> {
     const { self } = this.#gossip
     const ping = { kind: 'ping', sequence: 0, node: name, source: self.address, sourceNode: self.name } as const
-    return this.#gossip.ask(ping, address, this.#options.tcpTimeoutMs)
+    return this.#gossip.request(ping, address, this.#options.tcpTimeoutMs)
   }
   #isSelf(address: NodeAddress): Promise<boolean> {
-    return this.#ask(this.#gossip.self.name, address).catch(() => false)
+    return this.#request(this.#gossip.self.name, address).catch(() => false)
   }
 
   async #findGone(): Promise<void> {
@@ -141,7 +141,7 @@ export class Reconnector {
         if (reconnectTimeoutMs > 0 && this.#clock.monotonicMs() - sinceMs > reconnectTimeoutMs) return void this.#gone.delete(text)
         if (configured.has(text) || this.#closed) return
         try {
-          if (await this.#ask(name, address)) {
+          if (await this.#request(name, address)) {
             await this.#gossip.exchange(address, true)
             this.#metrics.reconnections.inc()
           } else if (this.#gone.get(text)?.name === name) {

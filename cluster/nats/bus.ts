@@ -17,17 +17,17 @@ import { Responder, type Answer } from './responder.ts'
 
 const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: true })
 
-/** `responder` null: all responders that work on the question. */
+/** `responder` null: all responders that work on the request. */
 type Order = Readonly<{ question: string; responder: string | null; taken: number }>
-type Asked = { readonly target: ReplyTarget; readonly single: boolean; responder: string | null; unacked: number }
+type PendingRequest = { readonly target: ReplyTarget; readonly single: boolean; responder: string | null; unacked: number }
 
 /** @param node a name that is different for every process. */
 export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
-  const asked = new Map<string, Asked>()
-  /** By question, then by responder. */
+  const pending = new Map<string, PendingRequest>()
+  /** By request, then by responder. */
   const answering = new Map<string, Map<string, Responder>>()
   const { logger } = link.options
-  let questions = 0
+  let requests = 0
   let responders = 0
   const replies = `${names.reply}.${node}`
   const orders = `${names.root}.order`
@@ -51,25 +51,25 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       return null
     }
   }
-  const order = (question: string, responder: string | null, taken: number): void =>
+  const order = (requestId: string, responder: string | null, taken: number): void =>
     publish(responder === null ? `${orders}.all` : `${orders}.${responder.slice(0, responder.indexOf('/'))}`, {
-      question,
+      question: requestId,
       responder,
       taken,
     } satisfies Order)
 
   const heard = (message: Msg): void => {
-    const question = message.subject.slice(names.reply.length + 1)
-    const one = asked.get(question)
+    const requestId = message.subject.slice(names.reply.length + 1)
+    const one = pending.get(requestId)
     if (message.headers?.code === 503) {
       if (one === undefined) return
-      asked.delete(question)
+      pending.delete(requestId)
       return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot ask: nobody listens'))
     }
     const answer = unpack<Answer>(message)?.value
     if (answer === undefined) return
     if (one === undefined || (one.responder !== null && one.responder !== answer.from)) {
-      if (answer.kind === 'answer' && !question.includes('.one.')) order(question, answer.from, 0)
+      if (answer.kind === 'answer' && !requestId.includes('.one.')) order(requestId, answer.from, 0)
       return
     }
     one.responder = answer.from
@@ -78,13 +78,13 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       if (one.single) return
       // Regularly sends the number of answers read to the responder, but only while the reader has room.
       void one.target.room().then(() => {
-        if (++one.unacked < windowMessages / 4 || !asked.has(question)) return
-        order(question, answer.from, one.unacked)
+        if (++one.unacked < windowMessages / 4 || !pending.has(requestId)) return
+        order(requestId, answer.from, one.unacked)
         one.unacked = 0
       })
       return
     }
-    asked.delete(question)
+    pending.delete(requestId)
     if (answer.kind === 'end') one.target.end()
     else one.target.fail(new PromhiveError(answer.code, answer.message, answer.detail))
   }
@@ -98,20 +98,20 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       else responder.leave()
     }
   }
-  const ask = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
+  const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
     checkSubject(subject)
     if (!link.connected) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: there is no connection to NATS`, { subject })
-    const question = `${node}.${single ? 'one' : 'many'}.${++questions}`
-    const one: Asked = { target, single, responder: null, unacked: 0 }
-    asked.set(question, one)
+    const requestId = `${node}.${single ? 'one' : 'many'}.${++requests}`
+    const one: PendingRequest = { target, single, responder: null, unacked: 0 }
+    pending.set(requestId, one)
     target.onUnwanted(() => {
       // A responder that has answered a request knows that it is done.
-      if (asked.delete(question) && !(single && one.responder !== null)) order(question, one.responder, 0)
+      if (pending.delete(requestId) && !(single && one.responder !== null)) order(requestId, one.responder, 0)
     })
     try {
-      publish(`${names.bus}.${subject}`, message.body, `${names.reply}.${question}`)
+      publish(`${names.bus}.${subject}`, message.body, `${names.reply}.${requestId}`)
     } catch (thrown) {
-      asked.delete(question)
+      pending.delete(requestId)
       throw thrown
     }
   }
@@ -121,17 +121,17 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     let reply: ReplyTarget = noReply
     if (message.reply !== undefined && message.reply !== '') {
       const to = message.reply
-      const question = to.slice(names.reply.length + 1)
+      const requestId = to.slice(names.reply.length + 1)
       const id = `${node}/${++responders}`
-      let workers = answering.get(question)
-      if (workers === undefined) answering.set(question, (workers = new Map()))
+      let workers = answering.get(requestId)
+      if (workers === undefined) answering.set(requestId, (workers = new Map()))
       const responder = new Responder(
         id,
-        question.includes('.one.'),
+        requestId.includes('.one.'),
         (given) => publish(to, given),
         () => {
           workers.delete(id)
-          if (workers.size === 0) answering.delete(question)
+          if (workers.size === 0) answering.delete(requestId)
         },
       )
       workers.set(id, responder)
@@ -156,8 +156,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   link.onTurn((connected) => {
     if (connected) return
     // Answers that were on their way are lost.
-    for (const { target } of asked.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
-    asked.clear()
+    for (const { target } of pending.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
+    pending.clear()
     for (const workers of answering.values()) for (const responder of workers.values()) responder.leave()
   })
 
@@ -183,8 +183,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       }
     },
     request: (subject, message, deadlineMs) =>
-      askOne(link.options.clock, subject, deadlineMs, (target) => ask(subject, message, target, true)),
+      askOne(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, true)),
     stream: (subject, message, deadlineMs) =>
-      askMany(link.options.clock, subject, deadlineMs, (target) => ask(subject, message, target, false)),
+      askMany(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, false)),
   }
 }

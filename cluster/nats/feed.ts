@@ -114,7 +114,7 @@ export class Feed {
         if (this.#next > end + 1) return this.#fail({ kind: 'regressed', last: Math.max(0, end) })
         if (this.#next < first) return this.#fail({ kind: 'truncated', first })
         const from = this.#before !== null && this.#before.offset >= first ? this.#before.offset : this.#next
-        const { name, num_pending } = await link.ask((manager) =>
+        const { name, num_pending } = await link.request((manager) =>
           manager.consumers.add(stream, {
             deliver_policy: DeliverPolicy.StartSequence,
             opt_start_seq: from,
@@ -172,7 +172,7 @@ export class Feed {
     }
     this.#round = round
     this.#listen(round)
-    void this.#ask(round)
+    void this.#request(round)
   }
 
   #listen(round: Round): void {
@@ -197,7 +197,7 @@ export class Feed {
   }
 
   /** Opens a portion. */
-  async #ask(round: Round): Promise<void> {
+  async #request(round: Round): Promise<void> {
     const { link, room, stream } = this.#options
     round.release()
     round.left = 0
@@ -229,9 +229,9 @@ export class Feed {
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
     if (allowed < link.portionRecordsMax) {
       link.portionRecordsMax = Math.max(1, allowed)
-      return void this.#ask(round)
+      return void this.#request(round)
     }
-    if (code === 408 || (code === 409 && /max ?bytes|batch completed/i.test(description))) return void this.#ask(round)
+    if (code === 408 || (code === 409 && /max ?bytes|batch completed/i.test(description))) return void this.#request(round)
     // The consumer is gone, or moves.
     const { clock } = link.options
     round.left = 0
@@ -267,7 +267,7 @@ export class Feed {
         })
       }
     }
-    if (round.left === 0 && this.#round === round) void this.#ask(round)
+    if (round.left === 0 && this.#round === round) void this.#request(round)
   }
 }
 

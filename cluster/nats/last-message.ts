@@ -32,7 +32,7 @@ export function lastMessage(
   return {
     async read(): Promise<TableValue | null> {
       try {
-        const message = await link.ask(({ streams: kept }) => kept.getMessage(stream, { last_by_subj: subject }))
+        const message = await link.request(({ streams: kept }) => kept.getMessage(stream, { last_by_subj: subject }))
         return message === null ? null : { value: message.data, version: message.seq }
       } catch (thrown) {
         if ([noMessage, streamNotFound].includes(errorCodeOf(thrown))) return null

@@ -23,8 +23,8 @@ import { connectToNats } from './transport.ts'
 const versionMin = [2, 9] as const
 /** How long a stream may take to answer. */
 const answerMs = 2000
-/** How long one question about streams waits, and how long it is repeated. */
-const questionMs = 700
+/** How long one request about streams waits, and how long it is repeated. */
+const requestMs = 700
 const silenceMsMax = 4000
 const firstTryMs = 5000
 const retryMs = 1000
@@ -77,12 +77,12 @@ export class NatsLink {
   }
 
   /** Sends a request about streams. Repeats it for a while if there is no answer, because a stream does not answer while its leader is being chosen. */
-  async ask<T>(question: (manager: JetStreamManager) => Promise<T>): Promise<T> {
+  async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
     for (let waitMs = 20; ; waitMs *= 2) {
       try {
-        return await question(this.manager)
+        return await request(this.manager)
       } catch (thrown) {
         if (!isSilence(thrown) || clock.monotonicMs() + waitMs - startMs > silenceMsMax) throw thrown
         await clock.sleep(waitMs)
@@ -265,7 +265,7 @@ async function checked(connection: NatsConnection, { servers }: NatsOptions): Pr
   const [major = 0, minor = 0] = version.split('.').map(Number)
   if (major < versionMin[0] || (major === versionMin[0] && minor < versionMin[1]))
     throw refuse(`it is version ${version}, and ${versionMin.join('.')} is the oldest that works`)
-  const manager = await jetstreamManager(connection, { timeout: questionMs, checkAPI: false })
+  const manager = await jetstreamManager(connection, { timeout: requestMs, checkAPI: false })
   try {
     await manager.getAccountInfo()
   } catch (thrown) {

@@ -146,7 +146,7 @@ class NatsLog implements SharedLog {
   async #purge(shard: number, seq: number): Promise<void> {
     const name = this.#names.logStream(shard)
     try {
-      await this.#link.ask(({ streams }) => streams.purge(name, { seq }))
+      await this.#link.request(({ streams }) => streams.purge(name, { seq }))
     } catch (thrown) {
       throw unavailable(`drop records below ${seq} of the stream ${name}`, thrown)
     }

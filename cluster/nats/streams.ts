@@ -42,7 +42,7 @@ export class Streams {
   /** Null if there is no such stream. @throws PromhiveError UNAVAILABLE */
   async state(name: string): Promise<StreamState | null> {
     try {
-      const { state } = await this.#link.ask(({ streams }) => streams.info(name))
+      const { state } = await this.#link.request(({ streams }) => streams.info(name))
       this.#there.set(name, Promise.resolve())
       return state
     } catch (thrown) {
@@ -163,9 +163,9 @@ export class Streams {
 }
 
 /** Null if no server answered, or none knows the stream. */
-async function orSilence<T>(question: Promise<T>): Promise<T | null> {
+async function orSilence<T>(request: Promise<T>): Promise<T | null> {
   try {
-    return await question
+    return await request
   } catch (thrown) {
     if (errorCodeOf(thrown) === streamNotFound || isSilence(thrown)) return null
     throw thrown

@@ -61,7 +61,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
   }
 
   const member = (name: string): Bus => {
-    /** Resolves when a question reaches the inner bus. A lost one fails at its deadline. */
+    /** Resolves when a request reaches the inner bus. A lost one fails at its deadline. */
     const travel = async (deadlineMs: number): Promise<void> => {
       const lost = rng.chance(faults.lost)
       const ms = delayMs()

@@ -106,7 +106,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       delayMs,
       refuses: () => !open() || (!hasServer(node) && luck.chance(0.5)),
       hears: (one) => open() && connected(node) && answers(one),
-      async ask(one, serve) {
+      async request(one, serve) {
         const startMs = clock.monotonicMs()
         const noAnswer = async (): Promise<null> => {
           await clock.sleep(startMs + answerWaitMs - clock.monotonicMs())

@@ -8,7 +8,7 @@ import type { Stream } from './stream.ts'
 
 /** As a NATS server with its default limits. */
 const recordBytesMax = (1 << 20) - 1024
-/** Records that one question brings. */
+/** Records that one request brings. */
 const readRecordsMax = 64
 
 /** @param known streams that a node learns of when it connects. */
@@ -33,7 +33,7 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
       // prettier-ignore
       return { kind: 'ambiguous', why: 'the log has lost its end' }
     const heard = ends.heard(shard)
-    const outcome = await wire.ask(stream(shard), () =>
+    const outcome = await wire.request(stream(shard), () =>
       isLost(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full'),
     )
     if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
@@ -41,21 +41,21 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
     if (outcome === 'full') return { kind: 'full', why: 'simulated: maximum bytes exceeded' }
     return ends.acknowledged(shard, outcome, heard)
   }
-  const ask = async <T>(shard: number, what: string, serve: (one: Stream) => T): Promise<T> => {
+  const request = async <T>(shard: number, what: string, serve: (one: Stream) => T): Promise<T> => {
     const one = stream(shard)
-    const answer = await wire.ask(one, () => ({ value: serve(one) }))
+    const answer = await wire.request(one, () => ({ value: serve(one) }))
     if (answer === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no answer`, { shard })
     return answer.value
   }
   const refresh = async (shard: number): Promise<{ first: number; end: number }> =>
-    ends.refreshed(shard, await ask(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
+    ends.refreshed(shard, await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
 
   async function* read(shard: number, from: number, end: number): AsyncGenerator<LogRecord, void, undefined> {
     const { first, end: last } = await refresh(shard)
     if (from > last + 1 || end > last) throw readFailed(shard, from, { kind: 'regressed', last })
     if (from < first) throw readFailed(shard, from, { kind: 'truncated', first })
     for (let next = from; next <= end;) {
-      const records = await ask(shard, 'read the log', (one) =>
+      const records = await request(shard, 'read the log', (one) =>
         next < one.first ? one.first : one.records.slice(next - one.first, Math.min(end + 1, next + readRecordsMax) - one.first),
       )
       if (typeof records === 'number') throw readFailed(shard, from, { kind: 'truncated', first: records })
@@ -122,17 +122,17 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
     end: (shard) => ends.end(shard),
     first: (shard) => ends.first(shard),
     refresh,
-    isThere: (shard) => ask(shard, 'ask for the log', ({ isMissing }) => !isMissing),
+    isThere: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
     expect(shard, first) {
       expected.add(shard)
       ends.begins(shard, first)
     },
     async restart(shard, first) {
-      await ask(shard, 'restart the log', (one) => (one.isMissing || one.last + 1 < first) && one.begin(first))
+      await request(shard, 'restart the log', (one) => (one.isMissing || one.last + 1 < first) && one.begin(first))
       await refresh(shard)
     },
     async trim(shard, before) {
-      const first = await wire.ask(stream(shard), () => {
+      const first = await wire.request(stream(shard), () => {
         const one = stream(shard)
         if (!one.isMissing) one.begin(Math.min(before, one.last + 1))
         return one.first

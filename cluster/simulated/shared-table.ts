@@ -13,16 +13,16 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
     const record = stream.at(stream.last)
     return record === undefined ? null : { value: record.bytes.slice(), version: record.offset }
   }
-  const ask = async <T>(what: string, serve: () => T): Promise<T> => {
-    const answer = wire.refuses() ? null : await wire.ask(stream, () => ({ value: serve() }))
+  const request = async <T>(what: string, serve: () => T): Promise<T> => {
+    const answer = wire.refuses() ? null : await wire.request(stream, () => ({ value: serve() }))
     if (answer === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no answer`)
     return answer.value
   }
   return {
-    read: () => ask('read', newest),
+    read: () => request('read', newest),
     write(value, expected) {
       const copy = value.slice()
-      return ask('write', () => {
+      return request('write', () => {
         if (stream.last !== expected) return null
         const version = stream.append(0, 0, copy)
         stream.begin(stream.last - versionsKept)

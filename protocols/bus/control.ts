@@ -16,16 +16,16 @@ import type { ReplicaStatus } from '../http/cluster-answers.ts'
 import type { HistoryWork } from '../http/history-answers.ts'
 import type { Labels } from '../../src/model/labels.ts'
 
-/** A question of type Q that is answered by an A. */
+/** A request of type Q that is answered by an A. */
 export interface Channel<Q, A> {
   readonly name: string
   /** How long an answer may take. */
   readonly deadlineMs: number
   /** Always undefined: it only carries the types. */
-  readonly shape?: (question: Q) => A
+  readonly shape?: (request: Q) => A
 }
 
-/** Questions of status pages are answered from memory, so the usual deadline is plenty. */
+/** Requests of status pages are answered from memory, so the usual deadline is plenty. */
 export function channel<Q, A>(name: string, deadlineMs = 10_000): Channel<Q, A> {
   return { name, deadlineMs }
 }
@@ -51,7 +51,7 @@ export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): string {
 }
 
 /** What status pages ask every node, and orders to its actors. Each node answers about its own share. */
-export const questions = {
+export const channels = {
   activeTargets: channel<null, readonly ActiveTarget[]>('scrape.active'),
   droppedTargets: channel<null, readonly DroppedTarget[]>('scrape.dropped'),
   /** Dropped targets by scrape pool, including those that are not kept for display. */

@@ -21,10 +21,10 @@ import { mergeWindow, type HiveWindow } from './window.ts'
 import {
   type HistoryAnswer,
   type HistoryIdentity,
-  type HistoryQuestion,
+  type HistoryRequest,
   HistoryReader,
   type LabelAnswer,
-  type LabelQuestion,
+  type LabelRequest,
   type MissingPart,
 } from './reader.ts'
 
@@ -183,7 +183,7 @@ export class History {
   }
 
   /** The answer names the samples that cannot be read. Throws as HistoryReader does. */
-  async read(question: HistoryQuestion, signal: Cancellation): Promise<HistoryAnswer> {
+  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryAnswer> {
     const why = await this.#firstList()
     if (why !== null) {
       const { ownUntilMs, selectors } = question
@@ -200,7 +200,7 @@ export class History {
     return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.read(question, late))
   }
 
-  async labelTexts(question: LabelQuestion, signal: Cancellation): Promise<LabelAnswer> {
+  async labelTexts(question: LabelRequest, signal: Cancellation): Promise<LabelAnswer> {
     const why = await this.#firstList()
     if (why !== null) return { texts: [], missing: allOf(question, question.ownUntilMs, why) }
     return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.labelTexts(question, late))
@@ -285,7 +285,7 @@ export class History {
   }
 
   /** Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them: then they are missing from the answer. */
-  #withUnlisted({ selectors, ownUntilMs }: HistoryQuestion, answer: HistoryAnswer): HistoryAnswer {
+  #withUnlisted({ selectors, ownUntilMs }: HistoryRequest, answer: HistoryAnswer): HistoryAnswer {
     if (this.#options.node === undefined || !this.#isOutdated) return answer
     const listedUntilMs = this.#reader.endMs(true)
     const why = this.#bucket.trouble ?? `${this.#bucket.name} has not been listed for some minutes`

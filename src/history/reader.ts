@@ -28,7 +28,7 @@ export type HistorySelector = TimeRange &
     /** Which value of each window is read where samples are downsampled. */
     aggregate: Aggregate
   }>
-export type HistoryQuestion = Readonly<{
+export type HistoryRequest = Readonly<{
   selectors: readonly HistorySelector[]
   /** This server's samples are read from the bucket up to here; later ones are in its own storage. */
   ownUntilMs: number
@@ -49,7 +49,7 @@ export type HistoryAnswer = Readonly<{
 }>
 
 /** `name` null: the names themselves. `matchers` []: of all series. */
-export type LabelQuestion = TimeRange &
+export type LabelRequest = TimeRange &
   Readonly<{ name: string | null; matchers: readonly (readonly Matcher[])[]; ownUntilMs: number; timeoutMs: number }>
 export type LabelAnswer = Readonly<{ texts: readonly string[]; missing: readonly MissingPart[] }>
 
@@ -125,7 +125,7 @@ export class HistoryReader {
   }
 
   /** Samples that cannot be read are listed in `missing`. @throws QUERY_LIMIT, and BAD_REQUEST for a bad pattern. */
-  async read(question: HistoryQuestion, signal: Cancellation): Promise<HistoryAnswer> {
+  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryAnswer> {
     const { selectors, samplesMax, labelsOnly = false } = question
     const gathered = selectors.map(() => new GatheredSeries())
     const check = (): void => {
@@ -158,7 +158,7 @@ export class HistoryReader {
   }
 
   /** Label names, or the values of one: in the range, of all series, or only of series that match any of the selectors. */
-  async labelTexts({ name, matchers, startMs, endMs, ownUntilMs }: LabelQuestion, signal: Cancellation): Promise<LabelAnswer> {
+  async labelTexts({ name, matchers, startMs, endMs, ownUntilMs }: LabelRequest, signal: Cancellation): Promise<LabelAnswer> {
     const texts = new Set<string>()
     const missing: MissingPart[] = []
     const range = { startMs, endMs, lookedAt: null, resolutionMaxMs: Infinity, aggregate: 'average' } as const

@@ -52,7 +52,7 @@ it.skipIf(natsMissing)('the members get their hive back, and the new node brings
   const { name } = await founder.api('admin/tsdb/snapshot', {}, { method: 'POST' })
   await founder.stop()
   cpSync(`${newHome.dataDirectory}/snapshots/${name}`, snapshotHome.dataDirectory, { recursive: true })
-  await servers.link.ask(async ({ streams }) => {
+  await servers.link.request(async ({ streams }) => {
     for (const stream of await streams.names().next()) await streams.delete(stream)
   })
   const nodes = [await start(memberHome, empty), await start(snapshotHome, empty)]

@@ -80,7 +80,7 @@ it.each([
   }
   // windows are cut as usual again, so that the head does not grow
   await one.scrape(40)
-  const [{ heads }] = await world.run(one.storage().workers.askAll(operations.maintain, null))
+  const [{ heads }] = await world.run(one.storage().workers.requestAll(operations.maintain, null))
   for (const { fromMs } of heads) expect(Math.abs(world.clock.nowMs() - fromMs)).toBeLessThan(3 * smallWorld.chunkRangeMs)
   await one.restart('crash')
   await one.check()
@@ -93,7 +93,7 @@ it('a backup has the samples of both times', { timeout }, async () => {
   world.clock.jumpWall(-year)
   await one.scrape(2)
   world.disk.makeDirectory('/backup')
-  await world.run(one.storage().workers.askAll(operations.snapshotTo, { directory: '/backup', skipHead: false }))
+  await world.run(one.storage().workers.requestAll(operations.snapshotTo, { directory: '/backup', skipHead: false }))
   const [{ stats, minTime, maxTime }] = blockNames(world.disk, '/backup').map((ulid) => readMeta(world.disk, `/backup/${ulid}`))
   expect([stats.numSamples, minTime < startMs + day, maxTime > startMs + year]).toEqual([12, true, true])
 })
@@ -188,7 +188,7 @@ it.each([
   const replicas = new Map()
   for (const { storage } of world.nodes) {
     const request = { ...everything, matchers: [{ name: '__name__', kind: '=', value: 'probe' }] }
-    for (const { labels, times } of (await world.run(storage.workers.askAll(operations.samples, request))).flat())
+    for (const { labels, times } of (await world.run(storage.workers.requestAll(operations.samples, request))).flat())
       replicas.set(labels[3], [...(replicas.get(labels[3]) ?? []), [...times]])
   }
   expect(replicas.size).toBe(12)
@@ -200,7 +200,7 @@ it.each([
   const upAt = async () =>
     (
       await world.run(
-        world.node('a').storage.holders.askAll(operations.samples, {
+        world.node('a').storage.holders.requestAll(operations.samples, {
           ...everything,
           matchers: [{ name: '__name__', kind: '=', value: 'up' }],
           startMs: world.clock.nowMs() - 15_000,

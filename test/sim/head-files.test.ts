@@ -104,7 +104,7 @@ describe('a shard that has lost its own state and has its blocks', () => {
         expect(await model.append(world, storage, handles, world.clock.nowMs())).toBe(true)
         await world.clock.advance(30_000)
       }
-      const metas = (await world.run(storage.workers.askAll(operations.blocks, null)))!.flat()
+      const metas = (await world.run(storage.workers.requestAll(operations.blocks, null)))!.flat()
       const endMs = Math.max(...metas.map(({ maxTime }) => maxTime))
       await world.run(storage.close())
       world.disk.remove('/data/promhive')

@@ -25,7 +25,7 @@ it.each(names.flatMap((name) => [4_500, 30_000].map((endingMs) => [name, endingM
     }
     const question = { matchers: [{ name: '__name__', kind: '=~', value: '.+:.+' }], startMs, endMs: clock.nowMs(), samplesMax: 1e6 }
     const { holders } = world.nodes[0].storage
-    const recorded = (await world.run(holders.askAll(operations.samples, question, undefined, new Gaps({ startMs })))).flat()
+    const recorded = (await world.run(holders.requestAll(operations.samples, question, undefined, new Gaps({ startMs })))).flat()
     expect(new Set(recorded.flatMap(({ times }) => stepsOf([...times])))).toEqual(new Set([evaluationMs]))
     world.end()
   },

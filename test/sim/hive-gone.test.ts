@@ -47,7 +47,7 @@ it.each([
     // what is missing was written before that, or just before all nodes ended at once: it takes some time to reach a replica, and its disk
     const [fromMs, untilMs] = gone === null ? [lostMs - writeEveryMs - 50, lostMs] : [0, Date.parse(gone.until)]
     const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
-    const series = (await world.run(storage.holders.askAll(operations.samples, question))).flat()
+    const series = (await world.run(storage.holders.requestAll(operations.samples, question))).flat()
     for (const [client, samples] of workload.written) {
       const times = new Set(series.find(({ labels }) => labelValue(labels, 'client') === client)?.times)
       const missing = samples.filter(({ timeMs, ackedMs }) => ackedMs < world.clock.monotonicMs() - 5_000 && !times.has(timeMs))

@@ -77,7 +77,7 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
     expect(raw.length).toBeGreaterThan(0)
     raw.forEach((block, i) => expect(block.minTime).toBe(i === 0 ? block.minTime : raw[i - 1].maxTime))
     expect(raw.at(-1).maxTime).toBeGreaterThan(clock.nowMs() - 5 * rangeMs)
-    const statuses = await world.run(world.nodes[0].storage.holders.askAll(operations.status, null))
+    const statuses = await world.run(world.nodes[0].storage.holders.requestAll(operations.status, null))
     expect(Math.min(...statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))).toBeGreaterThan(raw[0].minTime)
     world.end()
   }

@@ -28,7 +28,7 @@ it.each(Object.keys(troubles))('no answer lacks a spooled sample silently after 
     const range = { startMs: 0, endMs: world.clock.nowMs() }
     const gaps = new Gaps(range)
     const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], ...range, samplesMax: 1e6 }
-    const series = (await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
+    const series = (await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
     const missing = [...workload.written].flatMap(([client, samples]) => {
       const times = new Set(series.flatMap((one) => (labelValue(one.labels, 'client') === client ? [...one.times] : [])))
       return samples.filter(({ ackedMs, timeMs }) => ackedMs <= beganMs && !times.has(timeMs)).map(({ value }) => `${client}:${value}`)

@@ -35,7 +35,7 @@ it.each([40_000, 900_000])('goes on without nodes that are lost for good after %
     const nowMs = world.clock.nowMs()
     const gaps = new Gaps({ startMs: nowMs - 600_000 })
     const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: nowMs, samplesMax: 1e6 }
-    const series = (await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
+    const series = (await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
     return { series, warnings: gaps.warnings() }
   }
   await world.clock.advance(1_000)

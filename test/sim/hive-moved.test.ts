@@ -23,7 +23,7 @@ it.each([0, 40_000])('answers say what they lack when the last node comes back a
     for (const { name, storage } of world.nodes) {
       const gaps = new Gaps({ startMs: 0 })
       const question = { matchers: written, startMs: 0, endMs: clock.nowMs(), samplesMax: 1e6 }
-      const found = await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps).catch(() => null))
+      const found = await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps).catch(() => null))
       if (found === null) continue
       seen[gaps.isEmpty ? 'whole' : 'partial']++
       if (!gaps.isEmpty) continue
@@ -52,7 +52,7 @@ it('moves back to the old servers, which still have a table of the hive', { time
   for (const { storage } of world.nodes) {
     const gaps = new Gaps({ startMs: 0 })
     const question = { matchers: written, startMs: 0, endMs: clock.nowMs(), samplesMax: 1e6 }
-    const found = await world.run(storage.holders.askAll(operations.samples, question, undefined, gaps))
+    const found = await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps))
     const times = new Set(found.flat().flatMap((series) => [...series.times]))
     expect([
       gaps.warnings(),

@@ -28,7 +28,7 @@ async function hiveWithShortLogs(logs) {
   const read = async (startMs, endMs) => {
     const gaps = new Gaps({ startMs })
     const question = { matchers: [{ name: '__name__', kind: '=~', value: 'up|mark|written' }], startMs, endMs, samplesMax: 1e6 }
-    const series = (await world.run(world.node('a').storage.holders.askAll(operations.samples, question, undefined, gaps))).flat()
+    const series = (await world.run(world.node('a').storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
     return { samples: series.reduce((sum, { times }) => sum + times.length, 0), warnings: gaps.warnings() }
   }
   const untilMs = world.clock.nowMs() - 5_000

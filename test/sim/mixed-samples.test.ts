@@ -57,7 +57,7 @@ async function append({ world, storage }: Awaited<ReturnType<typeof open>>, samp
 
 /** By name: times and kinds. */
 async function readAll({ world, storage }: Awaited<ReturnType<typeof open>>): Promise<Record<string, string[]>> {
-  const series = (await world.run(storage.workers.askAll(operations.samples, everything)))!.flat()
+  const series = (await world.run(storage.workers.requestAll(operations.samples, everything)))!.flat()
   const texts = series.map(({ labels, times, values, histograms }) => {
     const kind = (i: number) => (Number.isNaN(values[i]) ? 'end' : histograms?.[i] ? 'histogram' : 'float')
     return [labels[1]!, Array.from(times, (time, i) => `${time} ${kind(i)}`)]

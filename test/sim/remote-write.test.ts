@@ -71,7 +71,7 @@ class Life {
     this.#remote = new RemoteWrite({
       log: this.#storage.log,
       metadata: async () => [{ family: 'load', type: 'gauge', help: 'How much.' }],
-      announced: (shard) => this.#storage.workers.askOwner(shard, operations.announced, { shard }),
+      announced: (shard) => this.#storage.workers.requestOwner(shard, operations.announced, { shard }),
       dataDirectory: '/data', disk, clock, http: this.#network.http('sender'), metrics: this.metrics, logger, userAgent: 'test', flushDeadlineMs: 60_000,
       ...(this.bounds !== undefined && { bounds: this.bounds }),
     }) // prettier-ignore

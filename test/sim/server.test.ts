@@ -11,7 +11,7 @@ import { loadConfiguration, type Loaded } from '../../src/server/prometheus/conf
 import { Roles } from '../../src/server/prometheus/roles.ts'
 import { settingsOf } from '../../src/server/prometheus/settings.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
-import { questions } from '../../protocols/bus/control.ts'
+import { channels } from '../../protocols/bus/control.ts'
 import { memoryFiles } from '../support/config-files.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
@@ -120,13 +120,13 @@ async function life(seed: number): Promise<Trace> {
   await world.clock.advance(20_000)
   await world.run(roles.apply(configuration('1m')))
   await world.clock.advance(160_000)
-  const ask = (what: typeof questions.ruleGroups | typeof questions.activeTargets): Promise<unknown> =>
-    world.run(roles.control.ask(what as never, null))
-  lines.push(JSON.stringify(await ask(questions.ruleGroups)), JSON.stringify(await ask(questions.activeTargets)))
+  const ask = (what: typeof channels.ruleGroups | typeof channels.activeTargets): Promise<unknown> =>
+    world.run(roles.control.request(what as never, null))
+  lines.push(JSON.stringify(await ask(channels.ruleGroups)), JSON.stringify(await ask(channels.activeTargets)))
   for (const { name, samples } of (await metrics.gather()).filter((family) => family.kind === 'counter'))
     lines.push(`${name} ${samples.map(({ labels, value }) => `${labels.join()} ${value}`).join('; ')}`)
   const all = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
-  const stored = await world.run(storage.workers.askAll(operations.samples, all))
+  const stored = await world.run(storage.workers.requestAll(operations.samples, all))
   for (const { labels, times, values } of stored!.flat()) lines.push(`${labels.join()} ${times.join()} ${values.join()}`)
   await world.run(roles.stop())
   expect(roles.runtime.list()).toEqual([])

@@ -75,7 +75,7 @@ async function rangeQuery(
     promql: promqlFeatures([]),
     queuedMs: 0,
   }
-  const { data, warnings } = (await world.run(storage.workers.ask(0, operations.query, request)))!
+  const { data, warnings } = (await world.run(storage.workers.request(0, operations.query, request)))!
   const text = Buffer.concat(data).toString()
   releasePages(data)
   if (warnings.length > 0) throw new Error(`${query}: ${warnings.join()}`)
@@ -187,7 +187,7 @@ async function check(
   const { late, sinceMs, endMs, matcher } = given
   const matchers = [{ name: 'n', kind: '=~' as const, value: matcher }]
   const answers = await world.run(
-    storage.workers.askAll(operations.samples, { matchers, startMs: startMs - hourMs, endMs, samplesMax: 1e9 }),
+    storage.workers.requestAll(operations.samples, { matchers, startMs: startMs - hourMs, endMs, samplesMax: 1e9 }),
   )
   let oldest = Infinity
   for (const { labels, times, values } of answers!.flat()) {
@@ -255,7 +255,7 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
       if (hour % (long ? 4 : 6) === 0 || hour === hours - 1) await checkQueries(world, storage, { late, sinceMs: since, endMs: time })
       // a block goes when all of it is too old
       if (hour > 22) expect(oldest).toBeGreaterThan(time - retentionMs - 8 * hourMs)
-      const status = (await world.run(storage.workers.askAll(operations.status, null)))![0]!
+      const status = (await world.run(storage.workers.requestAll(operations.status, null)))![0]!
       const files = world.files()
       const diskBytes = files.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
       const { headMemory, chunkBytes } = status

@@ -73,7 +73,7 @@ it('a later try makes the tombstones durable without a start', async () => {
   world.disk.failing = null
   await world.run(storage.maintain())
   await check(world, storage, model)
-  const metas = (await world.run(storage.workers.askAll(operations.blocks, null)))!.flat()
+  const metas = (await world.run(storage.workers.requestAll(operations.blocks, null)))!.flat()
   expect(metas.some(({ stats }) => (stats.numTombstones ?? 0) > 0)).toBe(true)
   await append(world, storage, model, 20)
   world.crash()
@@ -123,7 +123,7 @@ it('holds wherever it comes in a compaction', { timeout: 120_000 }, async () => 
 })
 
 async function blockCount(world: StorageWorld, storage: Storage): Promise<number> {
-  return (await world.run(storage.workers.askAll(operations.blocks, null)))!.flat().length
+  return (await world.run(storage.workers.requestAll(operations.blocks, null)))!.flat().length
 }
 
 it('holds wherever it comes in a cut', { timeout: 120_000 }, async () => {

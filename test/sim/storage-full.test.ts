@@ -58,7 +58,7 @@ it('refuses with STORAGE_FULL, loses nothing and goes on when there is room', { 
     expect(world.errors).toEqual([])
     expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
     // what could not be cut while the disk was full has been cut since
-    const blocks = (await world.run(storage.workers.askAll(operations.blocks, null)))!.flat()
+    const blocks = (await world.run(storage.workers.requestAll(operations.blocks, null)))!.flat()
     expect(Math.max(...blocks.map(({ maxTime }) => maxTime))).toBeGreaterThan(world.clock.nowMs() - 3 * 240_000)
     if (seed % 3 === 0) await world.run(storage.close())
     await world.clock.settle()

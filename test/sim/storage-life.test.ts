@@ -27,7 +27,7 @@ async function append({ world, storage, model, handles }: Setting, rounds: numbe
 }
 type Meta = Readonly<{ ulid: string; minTime: number; maxTime: number; compaction: Readonly<Record<string, unknown>> }>
 async function blocks({ world, storage }: Setting): Promise<Meta[]> {
-  return (await world.run(storage.workers.askAll(operations.blocks, null)))!.flat()
+  return (await world.run(storage.workers.requestAll(operations.blocks, null)))!.flat()
 }
 async function metric({ world, storage }: Setting, name: string): Promise<number> {
   const family = (await world.run(storageMetrics(storage)))!.find((one: MetricFamily) => one.name === name)
@@ -119,7 +119,7 @@ it('clean tombstones writes blocks anew without what was deleted', async () => {
   const { world, storage, model } = setting
   await append(setting, 60)
   await model.delete(world, storage, 'bb', baseMs, baseMs + 700_000)
-  await world.run(storage.workers.askAll(operations.cleanTombstones, null))
+  await world.run(storage.workers.requestAll(operations.cleanTombstones, null))
   expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
   for (const path of world.files().filter((one) => one.endsWith('/tombstones'))) expect(world.disk.stat(path).sizeBytes, path).toBe(9)
   expect(await metric(setting, 'prometheus_tsdb_tombstone_cleanup_seconds')).toBeGreaterThan(0)

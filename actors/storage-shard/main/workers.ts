@@ -455,9 +455,9 @@ export class StorageWorkers {
 
   /**
    * Asks one worker, about all series it has or about those of some shards. The signal makes the worker stop within its next check.
-   * @param transfer buffers of the question that are transferred to the worker.
+   * @param transfer buffers of the request that are transferred to the worker.
    */
-  ask<Q, A>(
+  request<Q, A>(
     worker: number,
     { name: op }: Operation<Q, A>,
     body: Q,
@@ -473,17 +473,17 @@ export class StorageWorkers {
   }
 
   /** Asks the worker that has a shard. */
-  askOwner<Q, A>(shard: number, operation: Operation<Q, A>, question: Q): Promise<A> {
+  requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A> {
     this.hurry([shard])
-    return this.ask(this.#workerOf(shard).index, operation, question)
+    return this.request(this.#workerOf(shard).index, operation, request)
   }
 
   /** Asks every worker; the answers in worker order. */
-  readonly askAll: SeriesHolders['askAll'] = (operation, question, signal) => this.askAbout(null, operation, question, signal)
+  readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal) => this.requestAbout(null, operation, request, signal)
 
   /** Asks every worker about the series of some shards; null: of all. */
-  askAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, question: Q, signal?: Cancellation): Promise<A[]> {
-    return Promise.all(this.#running.map(({ index }) => this.ask(index, operation, question, signal, shards)))
+  requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {
+    return Promise.all(this.#running.map(({ index }) => this.request(index, operation, request, signal, shards)))
   }
 
   /** Ends the workers without snapshots, because opening the storage has failed. */
@@ -499,7 +499,7 @@ export class StorageWorkers {
       for (const held of running.shards.values()) held.unfollow()
       running.outbox.hurryAll()
     }
-    await Promise.allSettled(this.#running.map((running) => this.ask(running.index, closeWorker, null)))
+    await Promise.allSettled(this.#running.map((running) => this.request(running.index, closeWorker, null)))
     await Promise.all(this.#running.map(async (running) => running.worker?.end()))
   }
 }

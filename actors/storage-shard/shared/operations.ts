@@ -11,7 +11,7 @@ import type { PackedLeafResult } from '../../../src/promql/engine.ts'
 import type { LastSamples } from '../../../src/rules/querying.ts'
 import type { WholeBlockPlan } from '../../../src/tsdb/compact/whole-blocks.ts'
 import type { Exemplar } from '../../../src/tsdb/head/exemplars.ts'
-import type { CardinalityQuestion, HeadCardinality } from '../../../src/tsdb/head/cardinality.ts'
+import type { CardinalityRequest, HeadCardinality } from '../../../src/tsdb/head/cardinality.ts'
 import type {
   LeavesRequest,
   QueryRequest,
@@ -64,7 +64,7 @@ export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 export interface Operation<Q, A> {
   readonly name: string
   /** Never set: this field only carries the types. */
-  readonly shape?: (question: Q) => A
+  readonly shape?: (request: Q) => A
 }
 
 /** All that have series: the storage workers of this node, or those of all nodes of a hive. */
@@ -73,7 +73,7 @@ export interface SeriesHolders {
    * Asks all workers or nodes. Each series is in only one of the answers. Series without an answer are noted in `gaps`. Without `gaps`, or if there is no answer
    * at all, throws PromhiveError UNAVAILABLE.
    */
-  askAll<Q, A>(operation: Operation<Q, A>, question: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
+  requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
 }
 
 /** Does not compile if the request or the response has a Map, because both may travel to other nodes. */
@@ -99,7 +99,7 @@ export const operations = {
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   status: operation<null, WorkerStatus>('status'),
-  cardinality: operation<CardinalityQuestion, HeadCardinality>('cardinality'),
+  cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
   /** For shards whose replicas began in the middle of the log: time before which samples may be missing, ms. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
   /** meta.json of every block. */
@@ -136,5 +136,5 @@ export const operations = {
 export const closeWorker = operation<null, null>('close')
 
 export type Operations = typeof operations
-export type QuestionOf<O> = O extends Operation<infer Q, unknown> ? Q : never
+export type RequestOf<O> = O extends Operation<infer Q, unknown> ? Q : never
 export type AnswerOf<O> = O extends Operation<never, infer A> ? A : never

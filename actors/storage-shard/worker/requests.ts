@@ -218,7 +218,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   const done = { body: null }
   return {
     status: (_, context) => ({ body: { ...status(state), ...(context.shards !== null && sizeOf(head, context.shards)) } }),
-    cardinality: (question, context) => ({ body: cardinality(head, question, context.shards) }),
+    cardinality: (request, context) => ({ body: cardinality(head, request, context.shards) }),
     lacking: (_, context) => ({
       body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
         ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),
@@ -278,9 +278,9 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         [...shards.values()].filter(({ id }) => asked.includes(id)),
       ),
     }),
-    writeWindow: async (question, { shards: asked }) => {
+    writeWindow: async (request, { shards: asked }) => {
       const ofWindow = [...shards.values()].filter(({ id }) => asked === null || asked[id] === 1)
-      return { body: await cuts.writeWindow(question, ofWindow) }
+      return { body: await cuts.writeWindow(request, ofWindow) }
     },
     dropBlocks: ({ beyondTime, beyondSize }) => {
       blocks.drop(beyondTime, 'time')

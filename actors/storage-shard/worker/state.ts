@@ -1,7 +1,7 @@
 // Types that the parts of a storage worker share: its state, and how it answers requests.
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { Steps } from '../../../src/promql/steps.ts'
-import type { AnswerOf, Operations, QuestionOf } from '../shared/operations.ts'
+import type { AnswerOf, Operations, RequestOf } from '../shared/operations.ts'
 import type { WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { SharedPages } from '../../../src/base/shared-pages.ts'
@@ -59,8 +59,8 @@ export type RequestContext = Readonly<{
 export type Answer<A = unknown> = Readonly<{ body: A; transfer?: readonly ArrayBuffer[] }>
 
 /** Long work is a generator that pauses at every `yield`. */
-export type RequestHandler<Q, A> = (question: Q, context: RequestContext) => Answer<A> | Promise<Answer<A>> | Steps<Answer<A>>
+export type RequestHandler<Q, A> = (request: Q, context: RequestContext) => Answer<A> | Promise<Answer<A>> | Steps<Answer<A>>
 
 export type Handlers<Names extends keyof Operations = keyof Operations> = {
-  readonly [Name in Names]: RequestHandler<QuestionOf<Operations[Name]>, AnswerOf<Operations[Name]>>
+  readonly [Name in Names]: RequestHandler<RequestOf<Operations[Name]>, AnswerOf<Operations[Name]>>
 }

@@ -1,5 +1,5 @@
 // Asks every node repeatedly, during the faults, how many samples the clients have written. An answer may be an error, or say that it is incomplete. Any other answer must have all
-// samples that were acknowledged before the question, except for those that a node which is partitioned keeps on its disk.
+// samples that were acknowledged before the request, except for those that a node which is partitioned keeps on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { smallest } from '../../base/extremes.ts'
 import { clientMetric, seriesOfClient, type Client } from './client.ts'
@@ -26,7 +26,7 @@ export class Asker {
   constructor(nodes: readonly Program[], clients: readonly Client[], timeline: Timeline) {
     this.#clients = clients
     this.#timeline = timeline
-    this.#asking = this.#askAll(nodes)
+    this.#asking = this.#requestAll(nodes)
   }
 
   async stop(): Promise<void> {
@@ -34,7 +34,7 @@ export class Asker {
     await this.#asking
   }
 
-  async #askAll(nodes: readonly Program[]): Promise<void> {
+  async #requestAll(nodes: readonly Program[]): Promise<void> {
     const asked = new Set<Program>()
     const asking: Promise<void>[] = []
     while (!this.#isOver) {
@@ -42,8 +42,8 @@ export class Asker {
         if (asked.has(node)) continue
         asked.add(node)
         asking.push(
-          this.#askAgain(node, () => this.#poll(node)),
-          this.#askAgain(node, () => this.#ask(node)),
+          this.#retry(node, () => this.#poll(node)),
+          this.#retry(node, () => this.#request(node)),
         )
       }
       await sleep(everyMs)
@@ -51,10 +51,10 @@ export class Asker {
     await Promise.all(asking)
   }
 
-  /** Repeats a question until the node answers. */
-  async #askAgain(node: Program, ask: () => Promise<void>): Promise<void> {
+  /** Repeats a request until the node answers. */
+  async #retry(node: Program, request: () => Promise<void>): Promise<void> {
     while (!this.#isOver) {
-      if (node.isRunning) await ask().catch(() => {})
+      if (node.isRunning) await request().catch(() => {})
       await sleep(everyMs)
     }
   }
@@ -65,7 +65,7 @@ export class Asker {
     if (!cutOff && recordsKept === 0) this.#storedMs.set(node.url, nowMs)
   }
 
-  async #ask(node: Program): Promise<void> {
+  async #request(node: Program): Promise<void> {
     // A client writes a sample only when the previous one has been acknowledged, so all samples up to this time have been
     const timeMs = smallest(this.#clients.map(({ acknowledged }) => acknowledged.at(-1)!.timeMs))
     const counts = this.#clients.map(({ name, acknowledged }) => {

@@ -5,7 +5,7 @@ const answerMsMax = 10_000
 
 export type Series = Readonly<{ metric: Readonly<Record<string, string>>; values: readonly (readonly [timeMs: number, value: number])[] }>
 
-async function ask<T>(url: string, path: string, form: Readonly<Record<string, string>> = {}, method = 'GET'): Promise<T> {
+async function request<T>(url: string, path: string, form: Readonly<Record<string, string>> = {}, method = 'GET'): Promise<T> {
   const answer = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(form)}`, { method, signal: AbortSignal.timeout(answerMsMax) })
   const { data, error } = (await answer.json()) as { data: T; error?: string }
   if (error !== undefined) throw new Error(`${url}/api/v1/${path}: ${answer.status} ${error}`)
@@ -14,7 +14,7 @@ async function ask<T>(url: string, path: string, form: Readonly<Record<string, s
 
 /** Raw samples of a selector with a range. */
 export async function samples(url: string, query: string): Promise<Series[]> {
-  const { result } = await ask<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(url, 'query', { query })
+  const { result } = await request<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(url, 'query', { query })
   return result.map(({ metric, values }) => ({
     metric,
     values: values.map(([seconds, text]) => [Math.round(seconds * 1000), Number(text)] as const),
@@ -41,17 +41,17 @@ export async function valuesBy(
 
 /** The value of each series. */
 export async function values(url: string, query: string): Promise<number[]> {
-  const { result } = await ask<{ result: { value: [number, string] }[] }>(url, 'query', { query })
+  const { result } = await request<{ result: { value: [number, string] }[] }>(url, 'query', { query })
   return result.map(({ value }) => Number(value[1]))
 }
 
-export const clusterStatus = (url: string): Promise<ClusterStatus> => ask(url, 'cluster')
+export const clusterStatus = (url: string): Promise<ClusterStatus> => request(url, 'cluster')
 
 /** @param verb drain, restore or rebalance. */
-export const order = (url: string, verb: string, node: string): Promise<unknown> => ask(url, `cluster/${verb}`, { node }, 'POST')
+export const order = (url: string, verb: string, node: string): Promise<unknown> => request(url, `cluster/${verb}`, { node }, 'POST')
 
 /** A range query over the last seconds. @param step in seconds. */
 export async function rangeQuery(url: string, query: string, seconds: number, step: number): Promise<void> {
   const end = Date.now() / 1000
-  await ask(url, 'query_range', { query, start: String(end - seconds), end: String(end), step: String(step) })
+  await request(url, 'query_range', { query, start: String(end - seconds), end: String(end), step: String(step) })
 }

@@ -16,8 +16,8 @@ export async function localStartMs(
   // a query that needs shards of nodes that are away says so by itself
   const gaps = (): Gaps => new Gaps({ startMs: -Infinity })
   const [metas, statuses] = await Promise.all([
-    holders.askAll(operations.blocks, null, undefined, gaps()),
-    holders.askAll(operations.status, null, undefined, gaps()),
+    holders.requestAll(operations.blocks, null, undefined, gaps()),
+    holders.requestAll(operations.status, null, undefined, gaps()),
   ])
   const heads = smallest(statuses.map(({ minTime }) => minTime))
   return Math.max(leavingMs, wholeFromMs(metas.flat(), Math.min(heads, clock.nowMs())))
@@ -25,7 +25,7 @@ export async function localStartMs(
 
 /** Time of the oldest sample of this server, or of the whole hive; Infinity: there is none. Throws UNAVAILABLE where a part of the hive does not answer. */
 export async function oldestSampleMs({ holders }: Pick<Storage, 'holders'>): Promise<number> {
-  const statuses = await holders.askAll(operations.status, null)
+  const statuses = await holders.requestAll(operations.status, null)
   return smallest(statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))
 }
 

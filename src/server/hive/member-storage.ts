@@ -121,13 +121,13 @@ export class MemberStorage implements HivePart {
     this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#changes = new LogChanges({
       ...deps,
-      ask: (...question) => this.#peers.ask(...question),
+      request: (...request) => this.#peers.request(...request),
       renew: (shard) => this.#renew(shard),
-      save: (shard) => this.#workers?.askOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
+      save: (shard) => this.#workers?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
       begins: async (...log) => this.#remoteWrite?.begins(...log),
       joined: () => this.#replicas?.joined(),
       appliedTo: (shard) => this.#log.appliedTo(shard),
-      newestMs: async (shard) => (await this.#workers?.askOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
+      newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (...replica) => this.#isTorn(...replica),
     })
     this.#useLogs()
@@ -264,7 +264,9 @@ export class MemberStorage implements HivePart {
     const { nodes, revision } = membership.table
     const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
     const views = await Promise.allSettled(
-      others.map(async ({ number }) => (await this.#peers.ask(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView),
+      others.map(
+        async ({ number }) => (await this.#peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView,
+      ),
     )
     const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
     for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
@@ -306,7 +308,7 @@ export class MemberStorage implements HivePart {
     this.#hints = new HintSender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) replicas.renew(shard)
     const baseOf: PeerAnswersDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
-    const onPlaced = async (): Promise<void> => void (await workers.askAll(operations.maintain, null))
+    const onPlaced = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
     const sentOf: PeerAnswersDependencies['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
     const bring: PeerAnswersDependencies['bring'] = async (files, from) => {
       await fetcher.bring(from, broughtTransferId, files)
@@ -328,8 +330,8 @@ export class MemberStorage implements HivePart {
   }
 
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
-    const ask: Peers['ask'] = (...question) => this.#peers.ask(...question)
-    return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, ask }))
+    const request: Peers['request'] = (...request) => this.#peers.request(...request)
+    return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request }))
   }
 
   get recordsSpooled(): number {
@@ -364,7 +366,7 @@ export class MemberStorage implements HivePart {
     const missing = table.rows.findIndex(({ ready }) => !ready.some(isNeeded))
     if (missing >= 0)
       throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: no living node has shard ${missing}`, { shard: missing })
-    await Promise.all(others.map((node) => this.#peers.ask(node.number, order, orderDeadlineMs)))
+    await Promise.all(others.map((node) => this.#peers.request(node.number, order, orderDeadlineMs)))
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */

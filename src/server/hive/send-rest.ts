@@ -22,7 +22,7 @@ export async function sendRest({ flags, dataDirectory }: Settings, { config }: L
   const flushDeadlineMs = flags['storage.remote.flush-deadline']
   const remoteWrite = new RemoteWrite({
     log,
-    announced: (shard) => workers.askOwner(shard, operations.announced, { shard }),
+    announced: (shard) => workers.requestOwner(shard, operations.announced, { shard }),
     metadata: () => Promise.resolve([]),
     dataDirectory,
     disk,

@@ -17,7 +17,7 @@ export async function setDataAside(disk: Disk, dataDirectory: string, openAlone:
     makeDurableDirectory(disk, `${unfinished}/blocks`)
     const storage = await openAlone()
     try {
-      await storage.workers.askAll(operations.snapshotTo, { directory: `${unfinished}/blocks`, skipHead: false })
+      await storage.workers.requestAll(operations.snapshotTo, { directory: `${unfinished}/blocks`, skipHead: false })
     } finally {
       await storage.close()
     }

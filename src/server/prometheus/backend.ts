@@ -1,4 +1,4 @@
-// Answers the questions of the HTTP API (src/api/prometheus/backend.ts). Each question goes to the actor that owns the data. Methods that need the storage are called only when it
+// Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the data. Methods that need the storage are called only when it
 // is ready; src/api sees to that.
 import { hostname } from 'node:os'
 import { parse, stringify } from 'yaml'
@@ -21,7 +21,7 @@ import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { flagsForApi, serveFlagDefaults } from '../../config/serve-flags.ts'
 import type { QueryService } from '../../../actors/query/query-service.ts'
-import { questions, type Channel, type Pause } from '../../../protocols/bus/control.ts'
+import { channels, type Channel, type Pause } from '../../../protocols/bus/control.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-answers.ts'
 import type { MonitorsStatus } from '../../../protocols/http/monitor-answers.ts'
 import { apiBuildInfo } from './build-info.ts'
@@ -74,7 +74,7 @@ export type BackendDependencies = Readonly<{
   cluster: ClusterBackend | null
   alertmanager: ApiBackend['alertmanager']
   /** Asks this node's control plane. */
-  ask: <Q, A>(channel: Channel<Q, A>, question: Q) => Promise<A>
+  request: <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 }>
 
 export function apiBackend(deps: BackendDependencies): ApiBackend {
@@ -127,10 +127,10 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     series: areShown ? labelledSeries(lists, external) : lists,
     targets: targetsBackend(deps),
     rules: {
-      groups: () => deps.ask(questions.ruleGroups, null),
-      evaluateNow: (address) => deps.ask(questions.evaluateNow, address),
+      groups: () => deps.request(channels.ruleGroups, null),
+      evaluateNow: (address) => deps.request(channels.evaluateNow, address),
       pause: (address, forMs) =>
-        deps.ask(questions.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
+        deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
     },
     status: statusBackend(deps),
     admin: {
@@ -167,12 +167,12 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       maps: deps.dashboardMaps,
       clock: deps.clock,
       scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
-      ruleGroups: () => deps.ask(questions.ruleGroups, null),
+      ruleGroups: () => deps.request(channels.ruleGroups, null),
       labelValues: async (label, matchers) => {
         const everything = { matchers: matchers.length === 0 ? [] : [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
         return (await series().labelValues(label, everything, new Cancel())).values
       },
-      metadata: () => deps.ask(questions.metadata, ''),
+      metadata: () => deps.request(channels.metadata, ''),
     }),
     profiles: deps.profiles,
     cluster: deps.cluster,
@@ -185,25 +185,25 @@ function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: 
   return { ...what, untilMs: orderedMs + forMs, orderedMs }
 }
 
-function targetsBackend({ ask, loaded, clock }: BackendDependencies): TargetsBackend {
+function targetsBackend({ request, loaded, clock }: BackendDependencies): TargetsBackend {
   return {
-    active: () => ask(questions.activeTargets, null),
-    dropped: () => ask(questions.droppedTargets, null),
-    droppedCounts: () => ask(questions.droppedCounts, null),
-    scrapePools: () => ask(questions.scrapePools, null),
-    discoveryTroubles: () => ask(questions.discoveryTroubles, null),
+    active: () => request(channels.activeTargets, null),
+    dropped: () => request(channels.droppedTargets, null),
+    droppedCounts: () => request(channels.droppedCounts, null),
+    scrapePools: () => request(channels.scrapePools, null),
+    discoveryTroubles: () => request(channels.discoveryTroubles, null),
     scrapePoolConfig(pool) {
       const { scrape_configs: jobs } = parse(loaded().config.yaml) as { scrape_configs?: readonly { job_name: string }[] }
       const job = jobs?.find(({ job_name: name }) => name === pool)
       if (job === undefined) throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
       return stringify(job)
     },
-    relabelSteps: (pool, labels) => ask(questions.relabelSteps, { pool, labels }),
-    metadata: (metric) => ask(questions.metadata, metric),
-    alertmanagers: () => ask(questions.alertmanagers, null),
-    scrapeNow: (address) => ask(questions.scrapeNow, address),
+    relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
+    metadata: (metric) => request(channels.metadata, metric),
+    alertmanagers: () => request(channels.alertmanagers, null),
+    scrapeNow: (address) => request(channels.scrapeNow, address),
     pause: (address, forMs) =>
-      ask(questions.pauseTargets, orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs)),
+      request(channels.pauseTargets, orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs)),
   }
 }
 
@@ -253,7 +253,7 @@ function statusBackend(deps: BackendDependencies): StatusBackend {
     }),
     tsdb: (limit) => tsdbStatus(deps.storage().holders, limit),
     async blocks() {
-      return (await deps.storage().holders.askAll(operations.blocks, null))
+      return (await deps.storage().holders.requestAll(operations.blocks, null))
         .flat()
         .sort((a, b) => Number(a['minTime']) - Number(b['minTime']))
     },

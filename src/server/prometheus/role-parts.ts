@@ -20,7 +20,7 @@ import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
 import { discoveryMetrics } from '../../discovery/metrics.ts'
 import { offsetSeed } from '../../scrape/target.ts'
-import { questions } from '../../../protocols/bus/control.ts'
+import { channels } from '../../../protocols/bus/control.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import type { Membership, WorkShare } from '../../../actors/membership/membership.ts'
 import { Notifier, type NotifierDependencies } from '../../../actors/notifier/notifier.ts'
@@ -42,7 +42,7 @@ import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { failureLogs } from './failure-log.ts'
 import type { Settings } from './settings.ts'
-import type { AskOwn } from '../hive/ask-everyone.ts'
+import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
 
 export type RolePorts = Readonly<{
@@ -92,7 +92,7 @@ export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
     logger: logger.child({ component: 'remote' }),
     userAgent,
     localStartMs: async () => {
-      const blocks = (await storage.holders.askAll(operations.blocks, null)).flat()
+      const blocks = (await storage.holders.requestAll(operations.blocks, null)).flat()
       // The first block may begin before its samples do. Without blocks, nothing is known to be complete
       return Math.min(clock.nowMs(), smallest(blocks.map((meta) => Number(meta['minTime'])))) + storage.chunkRangeMs * 2
     },
@@ -228,13 +228,17 @@ function timestampToleranceOf({ flags, given }: Settings): number {
   return given.has('scrape.timestamp-tolerance') ? flags['scrape.timestamp-tolerance'] : Infinity
 }
 
-/** @param askAll queries all nodes of a hive. */
-export function createRemoteWrite(context: RoleContext, askOwn: AskOwn, askAll: AskOwn): Pick<RemoteWrite, 'apply' | 'stop'> {
+/** @param requestAll queries all nodes of a hive. */
+export function createRemoteWrite(
+  context: RoleContext,
+  requestOwn: RequestOwn,
+  requestAll: RequestOwn,
+): Pick<RemoteWrite, 'apply' | 'stop'> {
   const { settings, storage, ports } = context
   const { flags, features } = settings
   const { clock, disk, metrics, logger } = ports
   const remoteWrite = {
-    metadata: () => metadataOf(context, askOwn),
+    metadata: () => metadataOf(context, requestOwn),
     dataDirectory: settings.dataDirectory,
     disk,
     clock,
@@ -251,18 +255,18 @@ export function createRemoteWrite(context: RoleContext, askOwn: AskOwn, askAll: 
   return storage.log === null
     ? storage.hive!.remoteWrite(storage.workers, {
         remoteWrite,
-        allMetadata: () => metadataOf(context, askAll),
+        allMetadata: () => metadataOf(context, requestAll),
       })
     : new RemoteWrite({
         ...remoteWrite,
         log: storage.log,
-        announced: (shard) => storage.workers.askOwner(shard, operations.announced, { shard }),
+        announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
       })
 }
 
 /** The metadata that remote write sends: that of targets and of recording rules. */
-async function metadataOf({ settings: { features }, loaded }: RoleContext, ask: AskOwn): Promise<readonly SentMetadata[]> {
-  const targets = await ask(questions.metadata, '')
+async function metadataOf({ settings: { features }, loaded }: RoleContext, request: RequestOwn): Promise<readonly SentMetadata[]> {
+  const targets = await request(channels.metadata, '')
   const byMetric = new Map<string, SentMetadata>()
   for (const { entries } of targets)
     for (const { metric, type, help, unit } of entries) byMetric.set(metric, { family: metric, type, help, unit })
@@ -271,7 +275,7 @@ async function metadataOf({ settings: { features }, loaded }: RoleContext, ask: 
       if (rule.kind === 'record' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
   if (!features.has('auto-recording-metadata')) return [...byMetric.values()]
   // The node that evaluates a recording rule knows the metadata of its series
-  for (const { rules } of await ask(questions.ruleGroups, null))
+  for (const { rules } of await request(channels.ruleGroups, null))
     for (const rule of rules)
       if (rule.kind === 'recording' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
   return [...byMetric.values()]

@@ -9,7 +9,7 @@ import type { RelabelRule } from '../../relabel/rule.ts'
 import { DiscoveryManager } from '../../discovery/manager.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
-import { questions, type Channel } from '../../../protocols/bus/control.ts'
+import { channels, type Channel } from '../../../protocols/bus/control.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
 import type { Notifier } from '../../../actors/notifier/notifier.ts'
@@ -40,7 +40,7 @@ import {
   type RolePorts,
 } from './role-parts.ts'
 import type { Settings } from './settings.ts'
-import type { AskOwn } from '../hive/ask-everyone.ts'
+import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
 
 /** The node's name on its internal Bus. Nodes of a hive use another Bus among each other. */
@@ -62,7 +62,7 @@ export class Roles {
   readonly #notifyDiscovery: DiscoveryManager
   readonly #remoteWrite: Pick<RemoteWrite, 'apply' | 'stop'>
   /** Asks all nodes of a hive. */
-  askEveryone: AskOwn | null = null
+  requestEveryone: RequestOwn | null = null
   readonly discoveryPorts: Omit<DiscoveryPorts, 'trouble'>
   readonly #remoteRead: RemoteRead
   readonly #pauses: Pauses
@@ -99,8 +99,8 @@ export class Roles {
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, firing })
     this.#scrapes = createScrapes(context, this.#pauses)
     hive?.membership.weighBy?.(() => this.#scrapes.workWeights())
-    const askOwn: AskOwn = (channel, question) => this.control.ask(channel, question)
-    this.#remoteWrite = createRemoteWrite(context, askOwn, (channel, question) => (this.askEveryone ?? askOwn)(channel, question))
+    const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
+    this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) => (this.requestEveryone ?? requestOwn)(channel, request))
     const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
@@ -113,7 +113,7 @@ export class Roles {
     this.#answer()
   }
 
-  /** Registers handlers for all questions and orders to this node. */
+  /** Registers handlers for all requests and orders to this node. */
   #answer(): void {
     const { control } = this
     const [scrapes, rules, notifier] = [this.#scrapes, this.#rules, this.#notifier]
@@ -122,23 +122,23 @@ export class Roles {
     control.answer(assignJobs, (jobs) => (scrapes.applyConfig(jobs), null))
     control.answer(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
     control.answer(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
-    control.answer(questions.activeTargets, () => scrapes.activeTargets())
-    control.answer(questions.droppedTargets, () => scrapes.droppedTargets())
-    control.answer(questions.droppedCounts, () => scrapes.droppedCounts())
-    control.answer(questions.scrapePools, () => scrapes.scrapePools())
-    control.answer(questions.discoveryTroubles, () => [
+    control.answer(channels.activeTargets, () => scrapes.activeTargets())
+    control.answer(channels.droppedTargets, () => scrapes.droppedTargets())
+    control.answer(channels.droppedCounts, () => scrapes.droppedCounts())
+    control.answer(channels.scrapePools, () => scrapes.scrapePools())
+    control.answer(channels.discoveryTroubles, () => [
       ...this.#scrapeDiscovery.troubles().map((trouble) => ({ of: 'scrape' as const, ...trouble })),
       ...this.#notifyDiscovery.troubles().map((trouble) => ({ of: 'notify' as const, ...trouble })),
     ])
-    control.answer(questions.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
-    control.answer(questions.metadata, (metric) => scrapes.metadata(metric))
-    control.answer(questions.ruleGroups, () => rules.groups())
-    control.answer(questions.alertmanagers, () => notifier.alertmanagers())
-    control.answer(questions.scrapeNow, (address) => scrapes.scrapeNow(address))
-    control.answer(questions.evaluateNow, (address) => rules.evaluateNow(address))
-    control.answer(questions.pauseTargets, (order) => scrapes.pause(order))
-    control.answer(questions.pauseGroup, (order) => rules.pause(order))
-    control.answer(questions.pauses, () => this.#pauses.all())
+    control.answer(channels.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
+    control.answer(channels.metadata, (metric) => scrapes.metadata(metric))
+    control.answer(channels.ruleGroups, () => rules.groups())
+    control.answer(channels.alertmanagers, () => notifier.alertmanagers())
+    control.answer(channels.scrapeNow, (address) => scrapes.scrapeNow(address))
+    control.answer(channels.evaluateNow, (address) => rules.evaluateNow(address))
+    control.answer(channels.pauseTargets, (order) => scrapes.pause(order))
+    control.answer(channels.pauseGroup, (order) => rules.pause(order))
+    control.answer(channels.pauses, () => this.#pauses.all())
   }
 
   /** Applies a configuration to all parts. */
@@ -168,14 +168,14 @@ export class Roles {
   }
 
   #assign<Q>(channel: Channel<Q, null>, share: Q): Promise<null> {
-    return this.control.ask(channel, share, assignDeadlineMs)
+    return this.control.request(channel, share, assignDeadlineMs)
   }
 
   /** Learns what users have paused while this node was away. Never rejects: the next call learns the same. */
   async learnPauses(): Promise<void> {
-    if (this.askEveryone === null) return
+    if (this.requestEveryone === null) return
     try {
-      this.#pauses.take(await this.askEveryone(questions.pauses, null))
+      this.#pauses.take(await this.requestEveryone(channels.pauses, null))
     } catch (thrown) {
       this.#logger.warn({ err: messageOf(thrown) }, 'Cannot learn which targets and rule groups are paused')
     }

@@ -60,7 +60,7 @@ export function seriesBackend(
       const { kind, limit } = query
       const others = kind === 'series' && remote()?.isOn === true ? remote()! : null
       const past = pastOf(query)
-      if (workers.count === 1 && holders === workers && others === null && past === null) return lists.ask(query, signal)
+      if (workers.count === 1 && holders === workers && others === null && past === null) return lists.request(query, signal)
       const out = new JsonBytes()
       let count: number
       let warnings: readonly string[] = []
@@ -106,12 +106,12 @@ type Range = Readonly<{ startMs: number; endMs: number }>
 async function partly<Q, A>(
   holders: SeriesHolders,
   operation: Operation<Q, A>,
-  question: Q,
+  request: Q,
   { startMs, partialResponse = true }: Range & Readonly<{ partialResponse?: boolean }>,
   signal?: Cancellation,
 ): Promise<Readonly<{ answers: A[]; warnings: string[] }>> {
   const gaps = new Gaps({ startMs })
-  const answers = await holders.askAll(operation, question, signal, gaps)
+  const answers = await holders.requestAll(operation, request, signal, gaps)
   const warnings = gaps.warnings()
   if (!partialResponse && warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))
   return { answers, warnings }
@@ -121,10 +121,10 @@ async function partly<Q, A>(
 async function whole<Q extends Range, A>(
   holders: SeriesHolders,
   operation: Operation<Q, A>,
-  question: Q,
+  request: Q,
   signal?: Cancellation,
 ): Promise<A[]> {
-  return (await partly(holders, operation, question, { ...question, partialResponse: false }, signal)).answers
+  return (await partly(holders, operation, request, { ...request, partialResponse: false }, signal)).answers
 }
 
 export async function selectExemplars(
@@ -139,8 +139,8 @@ export async function selectExemplars(
 
 export async function tsdbStatus(holders: SeriesHolders, limit: number): Promise<TsdbStatus> {
   const [statuses, { labelPairs, ...lists }] = await Promise.all([
-    holders.askAll(operations.status, null),
-    cardinalityOfAll((question) => holders.askAll(operations.cardinality, question), limit),
+    holders.requestAll(operations.status, null),
+    cardinalityOfAll((request) => holders.requestAll(operations.cardinality, request), limit),
   ])
   const minTime = smallest(statuses.map((status) => status.minTime))
   const maxTime = largest(statuses.map((status) => status.maxTime))
@@ -169,7 +169,7 @@ export function adminBackend(
       await appender.deleteSeries(matchers, startMs, endMs)
     },
     async cleanTombstones() {
-      await workers.askAll(operations.cleanTombstones, null)
+      await workers.requestAll(operations.cleanTombstones, null)
     },
     async snapshot(skipHead: boolean, given?: string) {
       const { disk, clock, random, dataDirectory } = deps
@@ -189,7 +189,7 @@ export function adminBackend(
       try {
         makeDurableDirectory(disk, `${all}/${temporary}`)
         await appender.drain()
-        await workers.askAll(operations.snapshotTo, { directory: `${all}/${temporary}`, skipHead })
+        await workers.requestAll(operations.snapshotTo, { directory: `${all}/${temporary}`, skipHead })
         disk.rename(`${all}/${temporary}`, `${all}/${name}`)
         disk.syncDirectory(all)
         return name

@@ -43,7 +43,7 @@ import { adminBackend } from './series-backend.ts'
 import type { Settings } from './settings.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
-import { askEveryone } from '../hive/ask-everyone.ts'
+import { requestEveryone } from '../hive/request-everyone.ts'
 import { clusterBackend } from '../hive/cluster-backend.ts'
 import type { HiveNode } from '../hive/open.ts'
 import type { ServerHistory } from '../history/open.ts'
@@ -55,7 +55,7 @@ import { tracedHttp } from '../../tracing/traced-http.ts'
 import { openTracing } from '../tracing.ts'
 import { agentMetrics } from '../storage/agent-metrics.ts'
 import { storageMetrics } from '../storage/storage-metrics.ts'
-import { questions } from '../../../protocols/bus/control.ts'
+import { channels } from '../../../protocols/bus/control.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { takeOver } from '../storage/takeover.ts'
 
@@ -83,7 +83,7 @@ type Opened = Readonly<{
   roles: Roles
   history: ServerHistory | null
   /** Asks all nodes of a hive; null outside a hive. */
-  everyone: ReturnType<typeof askEveryone> | null
+  everyone: ReturnType<typeof requestEveryone> | null
 }>
 
 export class Server {
@@ -258,10 +258,10 @@ export class Server {
     const admin = adminBackend(storage.workers, storage.appender, { disk, clock, random, dataDirectory })
     member.storage.obey = async (order) =>
       order.kind === 'snapshot' ? void (await admin.snapshot(order.skipHead, order.name)) : admin.cleanTombstones()
-    control.answer(questions.shardReplicas, () => member.storage.replicas())
-    control.answer(questions.historyWork, async () => (await history?.work()) ?? [])
-    const everyone = askEveryone({ ...member.hive, ask: (channel, question) => control.ask(channel, question), logger })
-    roles.askEveryone = everyone.ask
+    control.answer(channels.shardReplicas, () => member.storage.replicas())
+    control.answer(channels.historyWork, async () => (await history?.work()) ?? [])
+    const everyone = requestEveryone({ ...member.hive, request: (channel, request) => control.request(channel, request), logger })
+    roles.requestEveryone = everyone.request
     return { storage, roles, history, everyone }
   }
 
@@ -307,7 +307,7 @@ export class Server {
     const { exemplarsMax } = files.config.storage
     if (before.config.storage.exemplarsMax !== exemplarsMax && this.#settings.features.has('exemplar-storage')) {
       const capacity = Math.floor(Math.max(0, exemplarsMax) / storage.workers.count)
-      await storage.workers.askAll(operations.resizeExemplars, { capacity })
+      await storage.workers.requestAll(operations.resizeExemplars, { capacity })
     }
     await storage.configure(storageSettings(this.#settings, files))
   }
@@ -360,15 +360,15 @@ export class Server {
 
   async #historyOverview(): Promise<HistoryOverview | null> {
     const { history = null, everyone = null } = this.#opened ?? {}
-    return history?.overview((await everyone?.ask(questions.historyWork, null)) ?? []) ?? null
+    return history?.overview((await everyone?.request(channels.historyWork, null)) ?? []) ?? null
   }
 
   #backendDependencies(): BackendDependencies {
     const { member, profiler, opening, onQuit } = this.#deps
     const configuration = this.#configuration
-    const ask: BackendDependencies['ask'] = async (channel, question) => {
+    const request: BackendDependencies['request'] = async (channel, request) => {
       const { everyone, roles } = opened(this.#opened)
-      return (everyone ?? roles.control).ask(channel, question)
+      return (everyone ?? roles.control).request(channel, request)
     }
     return {
       settings: this.#settings,
@@ -397,7 +397,7 @@ export class Server {
           : clusterBackend(
               this.#settings.flags['cluster.hive'],
               member.hive.membership,
-              () => ask(questions.shardReplicas, null),
+              () => request(channels.shardReplicas, null),
               () => member.storage.recordsSpooled,
               () => member.storage.unsettled(),
               () => member.hive.natsFull(),
@@ -412,7 +412,7 @@ export class Server {
         resources: () => process.getActiveResourcesInfo(),
         commandLine: process.argv,
       }),
-      ask,
+      request,
     }
   }
 }

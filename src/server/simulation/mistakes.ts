@@ -151,8 +151,8 @@ export const mistakes = {
       return {
         ...storage,
         holders: {
-          async askAll(operation, question, signal, gaps) {
-            const answers = await holders.askAll(operation, question, signal, gaps)
+          async requestAll(operation, request, signal, gaps) {
+            const answers = await holders.requestAll(operation, request, signal, gaps)
             return [...answers, ...answers]
           },
         },

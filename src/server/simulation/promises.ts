@@ -1,4 +1,4 @@
-// Checks the promises from outside, once all faults have ended: by questions to the nodes, by the records of hosts, clients and the pager, and by the files on the disks.
+// Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts, clients and the pager, and by the files on the disks.
 import { operations, type SeriesColumns } from '../../../actors/storage-shard/shared/operations.ts'
 import { messageOf } from '../../base/errors.ts'
 import { printHistogram } from '../../model/histogram-text.ts'
@@ -79,7 +79,7 @@ export async function judge(
   let series: readonly SeriesColumns[] = []
   for (const node of nodes) {
     try {
-      series = (await world.run(node.storage.holders.askAll(operations.samples, { ...everything, startMs: 0, endMs }))).flat()
+      series = (await world.run(node.storage.holders.requestAll(operations.samples, { ...everything, startMs: 0, endMs }))).flat()
       answers.push(printed(series))
     } catch (thrown) {
       report(`${node.name} does not answer: ${messageOf(thrown)}`)
@@ -357,7 +357,7 @@ async function judgeReplicas(world: HiveWorld, nodes: readonly HiveNode[], endMs
     const held: string[] = []
     for (const { name, membership, storage } of nodes) {
       if (!ready.includes(membership.number)) continue
-      const answers = await world.run(storage.workers.askAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }))
+      const answers = await world.run(storage.workers.requestAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }))
       held.push(printed(answers.flat()))
       if (held.at(-1) !== held[0]) report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
     }

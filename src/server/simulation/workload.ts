@@ -78,7 +78,7 @@ export class Workload {
     for (const atMs of [...afterBeginMs.map((ms) => fromMs + ms), ...afterEndMs.map((ms) => toMs + ms)])
       this.#world.clock.after(atMs, () => {
         const node = this.#world.node(name)
-        if (node !== null) void this.#ask(node)
+        if (node !== null) void this.#request(node)
       })
   }
 
@@ -179,13 +179,13 @@ export class Workload {
     while (!this.#isOver) {
       const { nodes } = this.#world
       const node = nodes[this.#rng.below(nodes.length)]
-      if (node !== undefined) await Promise.race([this.#ask(node), clock.sleep(10_000)])
+      if (node !== undefined) await Promise.race([this.#request(node), clock.sleep(10_000)])
       await clock.sleep(readEveryMs)
     }
   }
 
   /** Checks that the answer of a node is that of a single server: it has all samples that could be read before, and no others. */
-  async #ask(node: HiveNode): Promise<void> {
+  async #request(node: HiveNode): Promise<void> {
     const { clock } = this.#world
     const beganMs = clock.monotonicMs()
     const nowMs = clock.nowMs()

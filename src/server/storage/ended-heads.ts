@@ -13,7 +13,7 @@ export type EndedHeadsDependencies = Readonly<{
   options: Readonly<{ dataDirectory: string; chunkRangeMs: number }>
   disk: Disk
   clock: Pick<Clock, 'nowMs'>
-  workers: Pick<StorageWorkers, 'askAll'>
+  workers: Pick<StorageWorkers, 'requestAll'>
 }>
 
 /** `ended`: number of these heads. `blocks` have their samples; `headFromMs` is the start of the oldest window that is neither in these nor in the usual blocks. */
@@ -47,7 +47,7 @@ export class EndedHeads {
     )
     const directory = `${options.dataDirectory}/${target}`
     const shards = ended.map(({ shard }) => shard)
-    const names = shards.length === 0 ? [] : (await workers.askAll(operations.writeHeads, { directory, shards })).flat()
+    const names = shards.length === 0 ? [] : (await workers.requestAll(operations.writeHeads, { directory, shards })).flat()
     if (disk.exists(directory)) {
       sweepUnfinished(disk, directory)
       for (const ulid of blockNames(disk, directory)) if (!names.includes(ulid)) deleteBlock(disk, directory, ulid)

@@ -74,7 +74,7 @@ export class Maintenance {
 
   async run(settings: StorageSettings): Promise<void> {
     const { workers, options } = this.#deps
-    const answers = await workers.askAll(operations.maintain, null)
+    const answers = await workers.requestAll(operations.maintain, null)
     const uploadedUntilMs = this.shipping?.uploadedUntilMs() ?? null
     const removed = await this.#retain(settings, answers, uploadedUntilMs)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
@@ -94,7 +94,7 @@ export class Maintenance {
     const { workers, disk, options } = this.#deps
     const written = await this.#ended.write(answers.flatMap(({ heads }) => heads))
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
-    const listed = written.ended === 0 ? answers : await workers.askAll(operations.maintain, null)
+    const listed = written.ended === 0 ? answers : await workers.requestAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((answer) => answer.blocks.map(({ meta }) => meta))]
     // Heads are empty after a restore or a takeover, whose last block ends in the middle of a window. The rest of that window is yet to come
     const headFromMs = written.headFromMs < Infinity ? written.headFromMs : largest(blocks.map(({ maxTime }) => maxTime))
@@ -134,12 +134,13 @@ export class Maintenance {
     const { shipping } = this
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, blocks, uploadedUntilMs ?? -Infinity, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
-    if (plan.beyondTime.length > 0 || plan.beyondSize.length > 0) await workers.askAll(operations.dropBlocks, plan)
+    if (plan.beyondTime.length > 0 || plan.beyondSize.length > 0) await workers.requestAll(operations.dropBlocks, plan)
     return new Set([...plan.beyondTime, ...plan.beyondSize])
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {
-    if (plan.missing.length + plan.obsolete.length > 0) await this.#deps.workers.ask(0, operations.writeWholeBlocks, { directory, plan })
+    if (plan.missing.length + plan.obsolete.length > 0)
+      await this.#deps.workers.request(0, operations.writeWholeBlocks, { directory, plan })
   }
 
   async #cutStaleSeries({ staleSeriesCompactionThreshold: threshold }: StorageSettings, answers: readonly MaintainAnswer[]): Promise<void> {

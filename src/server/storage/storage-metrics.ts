@@ -20,7 +20,7 @@ const counter = family('counter')
 const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series'] as const
 
 export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
-  const workers = await storage.workers.askAll(operations.status, null)
+  const workers = await storage.workers.requestAll(operations.status, null)
   return [
     ...headMetrics(workers),
     ...timeRangeMetrics(workers),

@@ -167,7 +167,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       async configure(next) {
         settings = next
         opened.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
-        await workers.askAll(operations.setBlockOptions, next.blocks)
+        await workers.requestAll(operations.setBlockOptions, next.blocks)
       },
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain: () => maintenance.run(settings),

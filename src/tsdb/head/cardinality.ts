@@ -13,7 +13,7 @@ export type Cardinality = Readonly<{
 /** `fingerprints`: for each label name, those of its pairs. Present if requested, except from nodes of older versions. */
 export type HeadCardinality = Cardinality & Readonly<{ fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
 /** Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries named there instead. */
-export type CardinalityQuestion = Readonly<{
+export type CardinalityRequest = Readonly<{
   limit: number
   least?: Readonly<Partial<Record<keyof Cardinality, number>>>
   of?: Readonly<Record<keyof Cardinality, readonly string[]>>
@@ -27,7 +27,7 @@ type Counts = Readonly<{ count: (pair: number) => number }>
  * Sorts each list by falling value, then by name. Among equal values at the end of a list, the ones found first are kept.
  * @param shards counts only series of the shards marked with 1; null: all shards.
  */
-export function cardinality(head: Head, question: CardinalityQuestion, shards: Uint8Array | null = null): HeadCardinality {
+export function cardinality(head: Head, question: CardinalityRequest, shards: Uint8Array | null = null): HeadCardinality {
   const { limit, least = {}, of, withFingerprints = false } = question
   const { pairs } = head
   const postings = shards === null ? head.postings : countsOf(head, shards)
@@ -143,7 +143,7 @@ export function byValue(a: NameCount, b: NameCount): number {
  * @returns labelPairs: the number of different pairs; null if there is only one head.
  */
 export async function cardinalityOfAll(
-  ask: (question: CardinalityQuestion) => Promise<readonly HeadCardinality[]>,
+  ask: (question: CardinalityRequest) => Promise<readonly HeadCardinality[]>,
   limit: number,
 ): Promise<Cardinality & Readonly<{ labelPairs: number | null }>> {
   const first = await ask({ limit })

@@ -6,7 +6,7 @@ import { CatalogReader } from '../../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { FetchedFiles } from '../../../src/history/fetched-files.ts'
 import { Fetcher } from '../../../src/history/fetcher.ts'
-import { HistoryReader, type HistoryIdentity, type HistoryQuestion, type HistorySelector } from '../../../src/history/reader.ts'
+import { HistoryReader, type HistoryIdentity, type HistoryRequest, type HistorySelector } from '../../../src/history/reader.ts'
 import { uploadBlock, type UploadedAs } from '../../../src/history/blocks/upload.ts'
 import { labelsFromObject, printSeries, type Labels } from '../../../src/model/labels.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
@@ -61,7 +61,7 @@ export async function ended<T>(clock: SimulatedClock, work: Promise<T>): Promise
 export async function readText(
   reader: HistoryReader,
   selector: Partial<HistorySelector> & Pick<HistorySelector, 'matchers'>,
-  question: Partial<HistoryQuestion> = {},
+  question: Partial<HistoryRequest> = {},
 ): Promise<{ series: Record<string, string>; missing: readonly string[] }> {
   const whole = { startMs: 0, endMs: 1e13, lookedAt: null, resolutionMaxMs: 0, aggregate: 'average' as const, ...selector }
   const { series, missing } = await reader.read(

@@ -37,7 +37,7 @@ export async function live(world: StorageWorld, storage: Storage, model: Storage
       }
     }
     if (world.options.staleSeriesCompactionThreshold > 0) await endAndReturn(world, storage, model, handles, rng)
-    if (rng.chance(0.05)) await world.run(storage.workers.askAll(operations.cleanTombstones, null)).catch(() => null)
+    if (rng.chance(0.05)) await world.run(storage.workers.requestAll(operations.cleanTombstones, null)).catch(() => null)
     // in the middle of a compaction, often
     const maintaining = rng.chance(0.3) ? storage.maintain().catch(() => null) : null
     if (rng.chance(0.2)) {
@@ -81,7 +81,7 @@ export function strays(world: StorageWorld): string[] {
 
 /** Blocks that stand beside the one they were compacted into. */
 async function leftParents(world: StorageWorld, storage: Storage): Promise<string[]> {
-  const metas = (await world.run(storage.workers.askAll(operations.blocks, null)))!.flat()
+  const metas = (await world.run(storage.workers.requestAll(operations.blocks, null)))!.flat()
   const parents = new Set(metas.flatMap(({ compaction }) => compaction.parents ?? []).map(({ ulid }) => ulid))
   return metas.map(({ ulid }) => ulid).filter((ulid) => parents.has(ulid))
 }

@@ -14,7 +14,7 @@ export const everything = {
 
 export async function readAll(storage: Storage): Promise<Map<string, Map<number, number>>> {
   const out = new Map<string, Map<number, number>>()
-  for (const { labels, times, values } of (await storage.workers.askAll(operations.samples, everything)).flat()) {
+  for (const { labels, times, values } of (await storage.workers.requestAll(operations.samples, everything)).flat()) {
     const name = labels[labels.indexOf('__name__') + 1]!
     if (out.has(name)) throw new Error(`series ${name} comes twice`)
     const samples = new Map<number, number>()

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { HistoryClient } from '../../../actors/history/client.ts'
-import type { HistoryQuestion } from '../../../src/history/reader.ts'
+import type { HistoryRequest } from '../../../src/history/reader.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
 import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { plan, sampledLeaves } from '../../../src/promql/engine.ts'
@@ -23,12 +23,12 @@ const options = {
 async function hiddenBy(
   query: string,
   localStartMs: number,
-): Promise<{ asked: HistoryQuestion | null; hidden: readonly [number, number][] }> {
+): Promise<{ asked: HistoryRequest | null; hidden: readonly [number, number][] }> {
   const planned = plan(parseExpr(query, promqlFeatures(new Set())).expr!, options)
-  let asked: HistoryQuestion | null = null
+  let asked: HistoryRequest | null = null
   const client = {
     status: { othersEndMs: -Infinity },
-    call: async (_: string, question: HistoryQuestion) => {
+    call: async (_: string, question: HistoryRequest) => {
       asked = question
       const missing = question.selectors.map(() => [{ startMs: 120 * minute, endMs: 130 * minute, why: 'the bucket is away' }])
       return { series: question.selectors.map(() => []), missing, coarseUntilMs: [] }

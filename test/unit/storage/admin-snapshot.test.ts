@@ -11,7 +11,7 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
   let fails = true
   const seen = []
   const workers = {
-    askAll: (_, { directory }) => {
+    requestAll: (_, { directory }) => {
       seen.push(disk.list('data/snapshots'))
       disk.makeDirectory(`${directory}/01BLOCK`)
       return fails ? Promise.reject(new Error('disk full')) : Promise.resolve([])

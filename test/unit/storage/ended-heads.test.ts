@@ -28,7 +28,7 @@ it.each([
   // the block of a shard that has samples again
   writeBlock(disk, directory, [{ labels: { __name__: 'old' }, samples: [[1, 1]] }], { ulid: ulidFrom(1, 'old') })
   const asked = []
-  const askAll = async (_operation, { shards }) => {
+  const requestAll = async (_operation, { shards }) => {
     asked.push(...shards)
     return shards.map((shard) => {
       const ulid = ulidFrom(2, `${shard}`)
@@ -40,7 +40,7 @@ it.each([
     options: { dataDirectory: '/data', chunkRangeMs: 120 * minute },
     disk,
     clock: { nowMs: () => 1000 * minute },
-    workers: { askAll },
+    workers: { requestAll },
   })
   const states = (rows) => rows.map(([fromMs, newestMs], shard) => ({ shard, fromMs: fromMs * minute, newestMs: newestMs * minute }))
   await heads.write(states(before))
@@ -59,13 +59,13 @@ it('a copy has the samples that a shard has cut after its blocks were listed', a
   let blocks = [block('others')]
   const plans = []
   const workers = {
-    askAll: async ({ name }) => {
+    requestAll: async ({ name }) => {
       if (name === 'maintain') return [{ heads, blocks, headBytes: 0, series: 9, staleSeries: 0, cutIsNear: false }]
       // the head is empty meanwhile
       blocks = [block('others'), block('cut')]
       return [[]]
     },
-    ask: async (_worker, _operation, { plan }) => void plans.push(...plan.missing.map(({ parts }) => parts.join())),
+    request: async (_worker, _operation, { plan }) => void plans.push(...plan.missing.map(({ parts }) => parts.join())),
   }
   const options = { dataDirectory: '/data', chunkRangeMs: 120 * minute }
   const clock = { nowMs: () => 1000 * minute, monotonicMs: () => 0 }

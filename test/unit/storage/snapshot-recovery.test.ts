@@ -30,9 +30,9 @@ async function run(world, steps = [], { deletes = null, crashes = false } = {}) 
     const values = Float64Array.from(handles, (_, i) => i * 1000 + step)
     await world.run(storage.appender.append({ length: seriesCount, handles, values, times: null, timeMs: timeOf(step) }))
     // The log is trimmed after each snapshot
-    if (step % 20 === 10) for (const shard of [0, 1]) await world.run(storage.workers.askOwner(shard, operations.save, { shard }))
+    if (step % 20 === 10) for (const shard of [0, 1]) await world.run(storage.workers.requestOwner(shard, operations.save, { shard }))
   }
-  const found = await world.run(storage.workers.askAll(operations.samples, { matchers: all, startMs: 0, endMs: 1e15, samplesMax: 1e9 }))
+  const found = await world.run(storage.workers.requestAll(operations.samples, { matchers: all, startMs: 0, endMs: 1e15, samplesMax: 1e9 }))
   if (crashes) world.crash()
   else await world.run(storage.close())
   return found

@@ -47,7 +47,7 @@ function open(dataDirectory: string, workers = 1): Promise<Storage> {
 }
 const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], startMs: -1e15, endMs: 1e15, samplesMax: 1e9 }
 async function count(storage: Storage): Promise<number> {
-  const answers = await storage.workers.askAll(operations.samples, everything)
+  const answers = await storage.workers.requestAll(operations.samples, everything)
   return answers.flat().reduce((sum, { times }) => sum + times.length, 0)
 }
 const base = 1_700_000_000_000
@@ -101,7 +101,7 @@ describe('storage of one machine', () => {
       samples += result.appended
     }
     expect(samples).toBe(8 * 60 * 50)
-    const blocks = (await storage.workers.askAll(operations.blocks, null)).flat()
+    const blocks = (await storage.workers.requestAll(operations.blocks, null)).flat()
     expect(blocks.length).toBeGreaterThanOrEqual(8)
     expect(await count(storage)).toBe(samples)
     await storage.close()

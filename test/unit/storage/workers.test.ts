@@ -128,7 +128,7 @@ it('keeps what nobody waits for until somebody asks', async () => {
   expect(toldOf(0, told.slice(before))).toEqual([4, 5])
   expect(toldOf(1, told.slice(before))).toEqual([])
   expect([workers.appliedTo(1), workers.receivedTo(1)]).toEqual([3, 5])
-  void workers.askOwner(1, operations.maintain, null)
+  void workers.requestOwner(1, operations.maintain, null)
   await new Promise((resolve) => setTimeout(resolve))
   expect(toldOf(1, told.slice(before))).toEqual([4, 5])
   expect(told.at(-1)!.kind).toBe('request')

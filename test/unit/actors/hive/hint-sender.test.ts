@@ -9,7 +9,7 @@ function hive(recordBytes = 10) {
   const world = { seen: { 1: [], 2: [], 3: [] }, requests: 0, unresponsive: 0, shownMs: [], isApplied: false }
   const kept = []
   const workersOf = (node) => ({
-    async askOwner(_, __, { after, records }) {
+    async requestOwner(_, __, { after, records }) {
       const seen = world.seen[node]
       if (seen === null || !after.every(({ sequence }) => seen.includes(sequence))) return false
       seen.push(...records.map(({ sequence }) => sequence))
@@ -21,7 +21,7 @@ function hive(recordBytes = 10) {
     spool: { isSettled: () => world.isApplied || kept.length === 0, unapplied: (_, after) => kept.slice(after) },
     workers: workersOf(1),
     peers: {
-      async ask(node, request) {
+      async request(node, request) {
         world.requests++
         await clock.sleep(node === world.unresponsive ? 5_000 : 20)
         if (node === world.unresponsive) throw new Error('no answer')

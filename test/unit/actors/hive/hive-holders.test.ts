@@ -69,20 +69,20 @@ function hive({
   }
   const own = {
     quietMs,
-    ask: async (operation, _, about) => ask(1, operation.name, about),
+    request: async (operation, _, about) => ask(1, operation.name, about),
     written: () => 0,
     probe: async () => {},
     view: async (shards) => poll(1, shards),
   }
   const peers = {
-    ask: async (node, request) => {
+    request: async (node, request) => {
       if (request.kind === 'ping') return world.unreached.has(node) ? new Promise(() => {}) : 0
       return request.kind === 'look' ? poll(node, request.shards) : ask(node, request.operation, request)
     },
   }
   const holders = new HiveHolders({ membership, own, peers, clock })
   const query = async (gaps) => {
-    const answer = holders.askAll(operations.series, null, undefined, gaps).catch((thrown) => thrown)
+    const answer = holders.requestAll(operations.series, null, undefined, gaps).catch((thrown) => thrown)
     await clock.advance(1_000)
     const found = await answer
     return Array.isArray(found) ? found.map(String).sort().join(', ') : found

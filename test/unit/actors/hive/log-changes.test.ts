@@ -23,7 +23,7 @@ it.each([
   }
   const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false }
   const logger = { debug: () => {}, warn: () => {} }
-  const parts = { membership, log, clock, logger, random: { next: () => 0 }, ask: away, save: async () => true }
+  const parts = { membership, log, clock, logger, random: { next: () => 0 }, request: away, save: async () => true }
   const changes = new LogChanges({ ...parts, appliedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
   void changes.continueLog(0, { log: 1, offset: 50 })
   await clock.advance(300_000)

@@ -23,7 +23,7 @@ it.each([
     onChange: () => () => {},
   }
   const peers = new Peers({ client: () => ({ request }) }, membership, clock)
-  const asked = peers.ask(2, { kind: 'copy', shard: 0 }, 600_000).then(
+  const asked = peers.request(2, { kind: 'copy', shard: 0 }, 600_000).then(
     () => 'answered',
     ({ code }) => (code === 'UNAVAILABLE' ? 'given up' : code),
   )

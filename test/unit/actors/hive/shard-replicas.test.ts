@@ -37,7 +37,7 @@ function node(rows, held, changes = {}) {
     appliedTo: () => 5,
     receivedTo: () => 5,
     hurry: () => {},
-    askAbout: (_, { name }) => clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
+    requestAbout: (_, { name }) => clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
   }
   const fetcher = {
     progress: new Map(),
@@ -50,7 +50,7 @@ function node(rows, held, changes = {}) {
   }
   const hiveLog = { forget() {}, refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } }
   const log = { end: () => 5, refresh: async () => {} }
-  const peers = { ask: async () => [] }
+  const peers = { request: async () => [] }
   const parts = { membership, workers, fetcher, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
   return { ...parts, replicas: new ShardReplicas(parts), done }
 }
@@ -115,7 +115,7 @@ it('gives no answer that lacks a replica which was dropped meanwhile', async () 
   const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
   const answers = new ReplicaResponder({ clock, membership, ...parts })
   const ask = () => {
-    const answer = answers.ask({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false })
+    const answer = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false })
     answer.catch(() => {})
     return answer
   }
@@ -144,7 +144,7 @@ it.each([
   const endOf = () => Promise.reject(new Error('refuses'))
   Object.assign(parts.hiveLog, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
   const answers = new ReplicaResponder({ clock, membership, ...parts })
-  const outcome = answers.ask({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false }).then(
+  const outcome = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false }).then(
     () => 'answers',
     ({ message }) => message,
   )

@@ -40,7 +40,7 @@ function sender(ready, stored = null) {
     shard: 0,
     shards: 1,
     membership,
-    workers: { holds: () => true, appliedTo: () => 5, askOwner: async () => base },
+    workers: { holds: () => true, appliedTo: () => 5, requestOwner: async () => base },
     log: { end: () => 5, first: () => 1, refresh: async () => {} },
     hiveLog: { keepFrom: () => {}, listen: () => () => {} },
     value: {
@@ -60,7 +60,7 @@ function sender(ready, stored = null) {
       removeBase: (_, offset) => at.bases.splice(at.bases.indexOf(offset), 1),
       readBase: () => base,
     },
-    ask: async () => null,
+    request: async () => null,
     remoteWrite: { clock, logger: silentLogger, metrics: new MetricsRegistry(), flushDeadlineMs: 1_000 },
   }
   return { sender: new ShardSender(parts, { options: [], externalLabels: [] }), clock, at, membership }

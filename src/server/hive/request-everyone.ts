@@ -7,29 +7,29 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { compareText, labelsKey } from '../../model/labels.ts'
 import type { Bus, BusMessage } from '../../../cluster/ports.ts'
-import { questions, type Channel } from '../../../protocols/bus/control.ts'
+import { channels, type Channel } from '../../../protocols/bus/control.ts'
 import type { ActiveTarget, RuleGroupStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 
 /** Asks only this node. */
-export type AskOwn = <Q, A>(channel: Channel<Q, A>, question: Q) => Promise<A>
-export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; ask: AskOwn; logger: Logger }>
+export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
+export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; request: RequestOwn; logger: Logger }>
 
 const itemsInPiece = 200
 
 /** Merges the answers of all nodes. */
 type Combine = (answers: readonly (readonly unknown[])[]) => readonly unknown[]
 const together: Readonly<Record<string, Combine>> = {
-  [questions.activeTargets.name]: targetsOfAll,
-  [questions.scrapeNow.name]: targetsOfAll,
-  [questions.ruleGroups.name]: groupsOfAll,
-  [questions.evaluateNow.name]: groupsOfAll,
-  [questions.pauseTargets.name]: targetsOfAll,
-  [questions.pauseGroup.name]: groupsOfAll,
-  [questions.pauses.name]: (answers) => answers.flat(),
-  [questions.metadata.name]: (answers) => (answers as TargetMetadata[][]).flat(),
-  [questions.shardReplicas.name]: (answers) => answers.flat(),
-  [questions.historyWork.name]: (answers) => answers.flat(),
+  [channels.activeTargets.name]: targetsOfAll,
+  [channels.scrapeNow.name]: targetsOfAll,
+  [channels.ruleGroups.name]: groupsOfAll,
+  [channels.evaluateNow.name]: groupsOfAll,
+  [channels.pauseTargets.name]: targetsOfAll,
+  [channels.pauseGroup.name]: groupsOfAll,
+  [channels.pauses.name]: (answers) => answers.flat(),
+  [channels.metadata.name]: (answers) => (answers as TargetMetadata[][]).flat(),
+  [channels.shardReplicas.name]: (answers) => answers.flat(),
+  [channels.historyWork.name]: (answers) => answers.flat(),
 }
 
 /** While a target moves to another node, two nodes have it: the most recent scrape is used. */
@@ -73,17 +73,22 @@ function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (ite
 }
 
 /**
- * Answers the questions of other nodes, and returns a function that asks all nodes if a question concerns their common work. If a live node
+ * Answers the requests of other nodes, and returns a function that asks all nodes if a request concerns their common work. If a live node
  * does not answer, this is logged, and its part is missing.
  */
-export function askEveryone({ bus, membership, ask, logger }: EveryoneDependencies): Readonly<{ ask: AskOwn; close(): void }> {
+export function requestEveryone({
+  bus,
+  membership,
+  request,
+  logger,
+}: EveryoneDependencies): Readonly<{ request: RequestOwn; close(): void }> {
   const subject = (node: number, channel: string): string => `status.${node}.${channel}`
-  const endings = Object.values(questions)
+  const endings = Object.values(channels)
     .filter(({ name }) => name in together)
     .map((channel) =>
       bus.subscribe(subject(membership.number, channel.name), ({ body }, reply) => {
         const answer = async (): Promise<void> => {
-          const items = (await ask(channel as Channel<unknown, readonly unknown[]>, body)) as readonly unknown[]
+          const items = (await request(channel as Channel<unknown, readonly unknown[]>, body)) as readonly unknown[]
           for (let i = 0; i < items.length && reply.wanted; i += itemsInPiece) {
             reply.send({ body: items.slice(i, i + itemsInPiece) })
             await reply.room()
@@ -93,10 +98,14 @@ export function askEveryone({ bus, membership, ask, logger }: EveryoneDependenci
         answer().catch((thrown: unknown) => reply.fail(thrown))
       }),
     )
-  const askOther = async <Q, A>(node: number, { name: channel, deadlineMs }: Channel<Q, A>, question: Q): Promise<readonly unknown[]> => {
+  const requestOther = async <Q, A>(
+    node: number,
+    { name: channel, deadlineMs }: Channel<Q, A>,
+    request: Q,
+  ): Promise<readonly unknown[]> => {
     const items: unknown[] = []
     try {
-      const pieces: AsyncIterable<BusMessage> = bus.stream(subject(node, channel), { body: question }, deadlineMs)
+      const pieces: AsyncIterable<BusMessage> = bus.stream(subject(node, channel), { body: request }, deadlineMs)
       for await (const { body } of pieces) appendAll(items, body as readonly unknown[])
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -106,14 +115,14 @@ export function askEveryone({ bus, membership, ask, logger }: EveryoneDependenci
     return items
   }
   return {
-    async ask<Q, A>(channel: Channel<Q, A>, question: Q): Promise<A> {
+    async request<Q, A>(channel: Channel<Q, A>, payload: Q): Promise<A> {
       const combine = together[channel.name]
-      if (combine === undefined) return ask(channel, question)
+      if (combine === undefined) return request(channel, payload)
       const others = membership.table.nodes.filter(
         ({ number, state }) => number !== membership.number && state !== 'left' && membership.isAlive(number),
       )
-      const own = ask(channel, question) as Promise<readonly unknown[]>
-      return combine(await Promise.all([own, ...others.map(({ number }) => askOther(number, channel, question))])) as A
+      const own = request(channel, payload) as Promise<readonly unknown[]>
+      return combine(await Promise.all([own, ...others.map(({ number }) => requestOther(number, channel, payload))])) as A
     },
     close() {
       for (const end of endings) end()
