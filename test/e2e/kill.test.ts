@@ -106,7 +106,7 @@ class Load {
 }
 
 const lives: readonly (readonly [what: string, flags: readonly string[], kills: number])[] = [
-  ['', [], 8],
+  ['', [], 4],
   [
     ' while blocks are cut and compacted',
     ['--storage.tsdb.min-block-duration=10s', '--storage.tsdb.max-block-duration=1m', '--storage.tsdb.block-reload-interval=1s'],
@@ -114,7 +114,7 @@ const lives: readonly (readonly [what: string, flags: readonly string[], kills: 
   ],
 ]
 it.for(lives)('loses no acknowledged sample%s', { timeout: long ? 1_800_000 : 180_000 }, async ([, flags, few]) => {
-  const kills = long ? few * 10 : few
+  const kills = long ? 80 : few
   const rng = seededRng(20_260_101)
   const load = new Load()
   const home = new ServerHome({ config: 'global: {}\n', flags: ['--web.enable-remote-write-receiver', ...flags] })

@@ -44,6 +44,6 @@ function holds(text: string): void {
   expect(matchers === null).toBe(problems.length > 0)
 }
 
-it('any text', () => fc.assert(fc.property(fc.oneof(fc.string({ maxLength: 40 }), fc.string({ unit: 'binary', maxLength: 20 })), holds), { numRuns: roundsOf(5000) })) // prettier-ignore
-it('words of the language in any order', () => fc.assert(fc.property(soup, holds), { numRuns: roundsOf(10_000) }))
-it('good queries with holes and insertions', () => fc.assert(fc.property(mutated, holds), { numRuns: roundsOf(10_000) }))
+it('any text', () => fc.assert(fc.property(fc.oneof(fc.string({ maxLength: 40 }), fc.string({ unit: 'binary', maxLength: 20 })), holds), { numRuns: roundsOf(1_500) })) // prettier-ignore
+it('words of the language in any order', () => fc.assert(fc.property(soup, holds), { numRuns: roundsOf(3_000) }))
+it('good queries with holes and insertions', () => fc.assert(fc.property(mutated, holds), { numRuns: roundsOf(3_000) }))

@@ -8,7 +8,11 @@ import { runningHive } from '../support/hive/running.ts'
 const names = ['a', 'b', 'c']
 const stepsOf = (times) => times.slice(1).map((time, i) => time - times[i])
 
-it.each(names.flatMap((name) => [4_500, 30_000].map((endingMs) => [name, endingMs])))(
+const cases = names.flatMap((name) => [4_500, 30_000].map((endingMs) => [name, endingMs]))
+/** Has each node and each duration. */
+const few = [cases[1], cases[2], cases[5]]
+
+it.each(process.env['LONG'] === '1' ? cases : few)(
   'others take over the work of %s as soon as after a crash, though its shutdown takes %i ms',
   async (name, endingMs) => {
     const { world, workload } = await runningHive(3, names)

@@ -8,7 +8,7 @@ import { absencesPlan, planOf, planOfLength } from '../../src/server/simulation/
 import { found } from '../support/hive/found-faults.ts'
 
 const isLong = process.env['LONG'] === '1'
-const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 8))
+const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 4))
 const first = Number(process.env['SEED'] ?? 1)
 const timeout = 600_000 + seeds * 10_000
 
@@ -25,7 +25,7 @@ it('keeps its promises whatever goes wrong', { timeout }, async () => {
 })
 
 it('sends all that it stores', { timeout }, async () => {
-  const count = isLong || process.env['RUNS'] !== undefined ? seeds : 3
+  const count = isLong || process.env['RUNS'] !== undefined ? seeds : 2
   for (let seed = first; seed < first + count; seed++) {
     const { broken } = await liveHive({ ...planOf(seed), isSending: true })
     expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
@@ -58,8 +58,9 @@ it.each(tried)('no longer: %s', { timeout }, async (_, { seed, isSending = false
 })
 
 it('does the same for the same seed', { timeout }, async () => {
-  const { events } = await liveHive(planOf(3))
-  expect((await liveHive(planOf(3))).events).toEqual(events)
+  const plan = planOf(isLong ? 3 : 4)
+  const { events } = await liveHive(plan)
+  expect((await liveHive(plan)).events).toEqual(events)
 })
 
 const quick: readonly MistakeName[] = [

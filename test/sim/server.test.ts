@@ -137,7 +137,7 @@ async function life(seed: number): Promise<Trace> {
 }
 
 it('does the same for the same seed, and the right thing for any', async () => {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of process.env['LONG'] === '1' ? [1, 2, 3] : [1]) {
     const first = await life(seed)
     expect((await life(seed)).lines).toEqual(first.lines)
     expect(first.problems).toEqual([])

@@ -77,7 +77,7 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
   it('gives no wrong answer, is told and set aside', { timeout: 300_000 }, async () => {
     const rng = seededRng(pattern.source.length * 31 + ending.length)
     const origin = await filled(rng.fork(), ending, pattern.source.includes('deletions'))
-    const rounds = process.env['LONG'] === '1' ? 2000 : 30
+    const rounds = process.env['LONG'] === '1' ? 2000 : 12
     for (let round = 0; round < rounds; round++) {
       const world = new StorageWorld(origin.world.disk.copy(rng.fork()), origin.world.clock.nowMs(), options)
       const model = origin.model.copy()

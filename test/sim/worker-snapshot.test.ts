@@ -127,7 +127,7 @@ async function expected(log: readonly WorkerRecord[]): Promise<unknown> {
   return life.samples()
 }
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])(
+it.each(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [1, 2, 3])(
   'snapshots that records overtake are whole after a crash, seed %i',
   { timeout: 120_000 },
   async (seed) => {

@@ -14,9 +14,9 @@ export function seedOf(usual: number): number {
   return Number(process.env['SEED'] ?? (seconds > 0 ? Date.now() % 1e9 : usual))
 }
 
-/** For tests that count their rounds themselves: these, or as many as take about FUZZ seconds. */
+/** For tests that count their rounds themselves: these, four times as many with LONG=1, or as many as take about FUZZ seconds. */
 export function roundsOf(few: number): number {
-  return seconds > 0 ? seconds * 2_000 : few
+  return seconds > 0 ? seconds * 2_000 : process.env['LONG'] === '1' ? few * 4 : few
 }
 
 /** Runs `round` with as many seeds as `rounds` says, or for FUZZ seconds. */

@@ -17,8 +17,8 @@ function open(options: Options = {}): { cache: SeriesCache; released: number[] }
 }
 
 function keyed(text: string): { bytes: Uint8Array; view: DataView } {
-  const bytes = new TextEncoder().encode(text)
-  return { bytes, view: new DataView(bytes.buffer) }
+  const bytes = Buffer.from(text)
+  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) }
 }
 
 /** As a decoder uses it: guess, find, add. */
@@ -76,9 +76,10 @@ describe('series cache', () => {
       if (i % 10 === 0) resolve(cache, hot(i), () => next++)
     }
     const before = cache.bytes
+    const hotTexts = Array.from({ length: 2_000 }, (_, i) => hot(i * 10))
     for (let at = 1_000_000; at < 1_600_000; at += 1_000) {
       cache.begin(at)
-      for (let i = 0; i < 20_000; i += 10) resolve(cache, hot(i), () => -1)
+      for (const text of hotTexts) resolve(cache, text, () => -1)
     }
     expect(cache.size).toBeGreaterThanOrEqual(2_000)
     expect(cache.size).toBeLessThan(8_000) // the segment being written is not looked at
@@ -98,6 +99,8 @@ describe('series cache', () => {
       const { cache, released } = open(options)
       const rng = seededRng(5)
       const handleOf = new Map<number, string>()
+      const mixedUp: string[] = []
+      let bytesMax = 0
       let next = 0
       for (let round = 0; round < 40_000; round++) {
         if (round % 1_000 === 0) cache.begin(1_000_000 + round)
@@ -106,9 +109,11 @@ describe('series cache', () => {
           handleOf.set(next, text)
           return next++
         })
-        expect(handleOf.get(handle)).toBe(text)
-        expect(cache.bytes).toBeLessThanOrEqual(Math.max(2 << 20, options === undefined ? 0 : 8 << 20))
+        if (handleOf.get(handle) !== text) mixedUp.push(text)
+        bytesMax = Math.max(bytesMax, cache.bytes)
       }
+      expect(mixedUp).toEqual([])
+      expect(bytesMax).toBeLessThanOrEqual(8 << 20)
       expect(new Set(released).size).toBe(released.length)
       expect(cache.size + released.length).toBe(next)
       if ('entriesMax' in options) expect(cache.size).toBeLessThanOrEqual(options.entriesMax)

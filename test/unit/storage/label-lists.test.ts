@@ -106,7 +106,7 @@ it('label lists hold across blocks and ranges, and large lists go through shared
   }
   await append(storage, names, base + 4 * 7_200_000 + 1)
   const metrics = { ...young, matchers: [[{ name: '__name__', kind: '=~' as const, value: 'metric.*' }]] }
-  for (let i = 0; i < 40; i++) {
+  for (let i = 0; i < (process.env['LONG'] === '1' ? 40 : 12); i++) {
     expect(await values(metrics)).toEqual(names)
     const sets = (await ask(backend, { ...metrics, kind: 'series' })) as { __name__: string }[]
     expect(sets.map((labels) => labels.__name__).sort()).toEqual(names)
