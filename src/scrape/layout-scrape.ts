@@ -29,6 +29,7 @@ import {
   type ScrapeCounts,
   type SeriesCache,
 } from './series-cache.ts'
+import { hasHash, mergeHashes } from './sorted-hashes.ts'
 
 export type LayoutRules = Readonly<{
   honorTimestamps: boolean
@@ -555,26 +556,6 @@ export class LayoutScrape implements SeriesCache {
         known.add(hashRange(before.view, before.starts[k]!, before.starts[k + 1]!, hashSeed) >>> 0, k)
     }
   }
-}
-
-/** The sorted union of both. Its size is limited, so that the series of a target that always fails are forgotten in time. */
-function mergeHashes(known: Uint32Array, fresh: Uint32Array): Uint32Array {
-  if (known.length > fresh.length * 2 + 1000) return fresh.sort()
-  const out = new Uint32Array(known.length + fresh.length)
-  out.set(known)
-  out.set(fresh, known.length)
-  return out.sort()
-}
-
-function hasHash(sorted: Uint32Array, hash: number): boolean {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (sorted[middle]! < hash) low = middle + 1
-    else high = middle
-  }
-  return sorted[low] === hash
 }
 
 /** Whether a whole series ends here, and not only the beginning of a longer name: a space follows, or the last character is a brace. */

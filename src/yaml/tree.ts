@@ -80,7 +80,8 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
   for (const error of document.errors) {
     const at = strict.originalAt(error.pos[0])
     const { line } = place(at)
-    if (problems.length >= syntaxProblemsMax || line === problems.at(-1)?.line) continue // one problem for each line, because others are usually consequences
+    // one problem for each line, because others are usually consequences
+    if (problems.length >= syntaxProblemsMax || line === problems.at(-1)?.line) continue
     const lineStart = text.lastIndexOf('\n', at - 1) + 1
     const hint = hiddenCharacter(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
     report(at, `yaml: ${error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message}${hint}`)

@@ -25,7 +25,8 @@ export function sampleCount(encoding: number, chunk: Uint8Array): number {
 
 /** Appends the samples with times in [startMs, endMs]. Throws PromhiveError DECODE and then leaves `into` as it was. */
 export function decodeChunk(encoding: number, chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
-  if (encoding === chunkEncoding.xor) return decodeXor(chunk, startMs, endMs, into) // sets the length of `into` last, so an error changes nothing
+  // sets the length of `into` last, so an error changes nothing
+  if (encoding === chunkEncoding.xor) return decodeXor(chunk, startMs, endMs, into)
   const lengthBefore = into.length
   try {
     decodeInto(encoding, chunk, startMs, endMs, into)

@@ -174,7 +174,8 @@ export class OpenFloats {
       const address = arena.allocate(sizeClass)
       const page = arena.words(address)
       const last = from + ((bytes + 3) >>> 2)
-      for (let at = arena.offset(address) >>> 2; from < last; at++) page[at] = words[from++]! // a view for each of a million chunks would cost more
+      // a view for each of a million chunks would cost more
+      for (let at = arena.offset(address) >>> 2; from < last; at++) page[at] = words[from++]!
       this.#addresses[series] = address
       this.#classes[series] = sizeClass
     }

@@ -43,7 +43,8 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
             {lines.map((line, i) => (
               <polyline
                 key={i}
-                points={(line.length === 1 ? [line[0]!, [line[0]![0] + rangeMs / 1e5, line[0]![1]] as const] : line) // a single point would not be visible
+                // a single point would not be visible
+                points={(line.length === 1 ? [line[0]!, [line[0]![0] + rangeMs / 1e5, line[0]![1]] as const] : line)
                   .map(([time, value]) => `${x(time).toFixed(1)},${y(value).toFixed(1)}`)
                   .join(' ')}
                 fill="none"

@@ -1,0 +1,21 @@
+// A set of series hashes as a sorted array.
+
+/** The sorted union of both. Its size is limited, so that the series of a target that always fails are forgotten in time. */
+export function mergeHashes(known: Uint32Array, fresh: Uint32Array): Uint32Array {
+  if (known.length > fresh.length * 2 + 1000) return fresh.sort()
+  const out = new Uint32Array(known.length + fresh.length)
+  out.set(known)
+  out.set(fresh, known.length)
+  return out.sort()
+}
+
+export function hasHash(sorted: Uint32Array, hash: number): boolean {
+  let low = 0
+  let high = sorted.length
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (sorted[middle]! < hash) low = middle + 1
+    else high = middle
+  }
+  return sorted[low] === hash
+}
