@@ -24,33 +24,12 @@ type PendingRequest = { readonly target: ReplyTarget; readonly single: boolean; 
 /** @param node a name that is different for every process. */
 export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   const pending = new Map<string, PendingRequest>()
-  /** By request, then by responder. */
-  const answering = new Map<string, Map<string, Responder>>()
-  const { logger } = link.options
+  const { publish, unpack } = messaging(link)
+  const responding = respondingSide(link, names, node)
   let requests = 0
-  let responders = 0
   const replies = `${names.reply}.${node}`
   const orders = `${names.root}.order`
 
-  const publish = (subject: string, value: unknown, reply?: string): void => {
-    const bytes = codec.pack(value)
-    if (bytes.length > link.payloadBytesMax)
-      throw new PromhiveError('TOO_LARGE', `cannot send ${bytes.length} bytes to ${subject}: NATS takes ${link.payloadBytesMax} at most`, {
-        subject,
-        bytes: bytes.length,
-      })
-    // Without a connection the message would arrive late or never, and no sender relies on it.
-    if (link.connected) link.connection!.publish(subject, bytes, reply === undefined ? {} : { reply })
-  }
-  /** Null if the message can't be decoded, because another program sent it. */
-  const unpack = <T>(message: Msg): { value: T } | null => {
-    try {
-      return { value: codec.unpack(message.data) as T }
-    } catch (thrown) {
-      logger.warn({ subject: message.subject, why: messageOf(thrown) }, 'A message on the bus cannot be read')
-      return null
-    }
-  }
   const order = (requestId: string, responder: string | null, taken: number): void =>
     publish(responder === null ? `${orders}.all` : `${orders}.${responder.slice(0, responder.indexOf('/'))}`, {
       question: requestId,
@@ -88,16 +67,6 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     if (answer.kind === 'end') one.target.end()
     else one.target.fail(new PromhiveError(answer.code, answer.message, answer.detail))
   }
-  const ordered = (message: Msg): void => {
-    const given = unpack<Order>(message)?.value
-    const workers = given === undefined ? undefined : answering.get(given.question)
-    if (given === undefined || workers === undefined) return
-    for (const [id, responder] of workers) {
-      if (given.responder !== null && given.responder !== id) continue
-      if (given.taken > 0) responder.taken(given.taken)
-      else responder.leave()
-    }
-  }
   const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
     checkSubject(subject)
     if (!link.connected) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: there is no connection to NATS`, { subject })
@@ -113,6 +82,90 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     } catch (thrown) {
       pending.delete(requestId)
       throw thrown
+    }
+  }
+
+  link.whenConnected((connection) => {
+    connection.subscribe(`${replies}.>`, { callback: (error, message) => void (error === null && heard(message)) })
+    for (const to of [node, 'all'])
+      connection.subscribe(`${orders}.${to}`, { callback: (error, message) => void (error === null && responding.ordered(message)) })
+  })
+  link.onTurn((connected) => {
+    if (connected) return
+    // Answers that were on their way are lost.
+    for (const { target } of pending.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
+    pending.clear()
+    responding.leaveAll()
+  })
+
+  return {
+    publish(subject, message) {
+      checkSubject(subject)
+      publish(`${names.bus}.${subject}`, message.body)
+    },
+    subscribe(subject, handler, queue) {
+      let cancel: (() => void) | null = null
+      let cancelled = false
+      link.whenConnected((connection: NatsConnection) => {
+        if (cancelled) return
+        const subscription = connection.subscribe(`${names.bus}.${subject}`, {
+          ...(queue === undefined ? {} : { queue }),
+          callback: (error, message) => void (error === null && !cancelled && responding.answer(message, handler)),
+        })
+        cancel = () => subscription.unsubscribe()
+      })
+      return () => {
+        cancelled = true
+        cancel?.()
+      }
+    },
+    request: (subject, message, deadlineMs) =>
+      askOne(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, true)),
+    stream: (subject, message, deadlineMs) =>
+      askMany(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, false)),
+  }
+}
+
+/** Sends and decodes msgpack messages. */
+function messaging(link: NatsLink) {
+  const { logger } = link.options
+  const publish = (subject: string, value: unknown, reply?: string): void => {
+    const bytes = codec.pack(value)
+    if (bytes.length > link.payloadBytesMax)
+      throw new PromhiveError('TOO_LARGE', `cannot send ${bytes.length} bytes to ${subject}: NATS takes ${link.payloadBytesMax} at most`, {
+        subject,
+        bytes: bytes.length,
+      })
+    // Without a connection the message would arrive late or never, and no sender relies on it.
+    if (link.connected) link.connection!.publish(subject, bytes, reply === undefined ? {} : { reply })
+  }
+  /** Null if the message can't be decoded, because another program sent it. */
+  const unpack = <T>(message: Msg): { value: T } | null => {
+    try {
+      return { value: codec.unpack(message.data) as T }
+    } catch (thrown) {
+      logger.warn({ subject: message.subject, why: messageOf(thrown) }, 'A message on the bus cannot be read')
+      return null
+    }
+  }
+  return { publish, unpack }
+}
+
+/** The requests that this node is responding to. */
+function respondingSide(link: NatsLink, names: HiveNames, node: string) {
+  const { publish, unpack } = messaging(link)
+  /** By request, then by responder. */
+  const answering = new Map<string, Map<string, Responder>>()
+  let responders = 0
+
+  const ordered = (message: Msg): void => {
+    const given = unpack<Order>(message)?.value
+    const workers = given === undefined ? undefined : answering.get(given.question)
+    if (given === undefined || workers === undefined) return
+    for (const [id, responder] of workers) {
+      if (given.responder !== null && given.responder !== id) continue
+      if (given.taken > 0) responder.taken(given.taken)
+      else responder.leave()
     }
   }
   const answer = (message: Msg, handler: (message: BusMessage, reply: ReplyTarget) => void): void => {
@@ -147,44 +200,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       })
     }
   }
-
-  link.whenConnected((connection) => {
-    connection.subscribe(`${replies}.>`, { callback: (error, message) => void (error === null && heard(message)) })
-    for (const to of [node, 'all'])
-      connection.subscribe(`${orders}.${to}`, { callback: (error, message) => void (error === null && ordered(message)) })
-  })
-  link.onTurn((connected) => {
-    if (connected) return
-    // Answers that were on their way are lost.
-    for (const { target } of pending.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
-    pending.clear()
+  const leaveAll = (): void => {
     for (const workers of answering.values()) for (const responder of workers.values()) responder.leave()
-  })
-
-  return {
-    publish(subject, message) {
-      checkSubject(subject)
-      publish(`${names.bus}.${subject}`, message.body)
-    },
-    subscribe(subject, handler, queue) {
-      let cancel: (() => void) | null = null
-      let cancelled = false
-      link.whenConnected((connection: NatsConnection) => {
-        if (cancelled) return
-        const subscription = connection.subscribe(`${names.bus}.${subject}`, {
-          ...(queue === undefined ? {} : { queue }),
-          callback: (error, message) => void (error === null && !cancelled && answer(message, handler)),
-        })
-        cancel = () => subscription.unsubscribe()
-      })
-      return () => {
-        cancelled = true
-        cancel?.()
-      }
-    },
-    request: (subject, message, deadlineMs) =>
-      askOne(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, true)),
-    stream: (subject, message, deadlineMs) =>
-      askMany(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, false)),
   }
+  return { ordered, answer, leaveAll }
 }

@@ -76,49 +76,7 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
       return work.finally(() => underWay.delete(work))
     },
     read: (shard, from) => read(shard, from, ends.end(shard)),
-    follow(shard, from, handler, failed) {
-      const one = stream(shard)
-      let next = from
-      /** The last record that was read: if the stream has another one with this offset, the servers have lost some. */
-      let before: LogRecord | null = null
-      let coming = false
-      const cancel = (): void => {
-        one.watchers.delete(wake)
-        cancels.delete(cancel)
-      }
-      const wake = (): void => {
-        if (coming) return
-        coming = true
-        wire.clock.after(wire.delayMs(), () => {
-          coming = false
-          deliver()
-        })
-      }
-      const deliver = (): void => {
-        if (!one.watchers.has(wake) || !wire.hears(one)) return
-        const { first, last } = one
-        const replaced = before !== null && next > first && one.at(next - 1) !== before
-        if (next > last + 1 || replaced || next < first || isLost(shard)) {
-          cancel()
-          return failed(
-            next < first && !isLost(shard)
-              ? { kind: 'truncated', first }
-              : { kind: 'regressed', last: Math.min(last, next - (replaced ? 2 : 1)) },
-          )
-        }
-        for (let record = one.at(next); record !== undefined && one.watchers.has(wake); record = one.at(next)) {
-          before = record
-          next++
-          ends.delivered(shard, record.offset)
-          handler(copyOf(record))
-        }
-      }
-      ends.expected(shard, from - 1)
-      one.watchers.add(wake)
-      cancels.add(cancel)
-      wake()
-      return cancel
-    },
+    follow: follower({ wire, stream, ends, isLost, cancels }),
     end: (shard) => ends.end(shard),
     first: (shard) => ends.first(shard),
     refresh,
@@ -145,6 +103,61 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
       await Promise.all(underWay)
       for (const cancel of cancels) cancel()
     },
+  }
+}
+
+type FollowerDependencies = Readonly<{
+  wire: Wire
+  stream: (shard: number) => Stream
+  ends: SharedEnds
+  isLost: (shard: number) => boolean
+  /** Holds a function that cancels each running subscription. */
+  cancels: Set<() => void>
+}>
+
+function follower({ wire, stream, ends, isLost, cancels }: FollowerDependencies): SharedLog['follow'] {
+  return (shard, from, handler, failed) => {
+    const one = stream(shard)
+    let next = from
+    /** The last record that was read: if the stream has another one with this offset, the servers have lost some. */
+    let before: LogRecord | null = null
+    let coming = false
+    const cancel = (): void => {
+      one.watchers.delete(wake)
+      cancels.delete(cancel)
+    }
+    const wake = (): void => {
+      if (coming) return
+      coming = true
+      wire.clock.after(wire.delayMs(), () => {
+        coming = false
+        deliver()
+      })
+    }
+    const deliver = (): void => {
+      if (!one.watchers.has(wake) || !wire.hears(one)) return
+      const { first, last } = one
+      const replaced = before !== null && next > first && one.at(next - 1) !== before
+      if (next > last + 1 || replaced || next < first || isLost(shard)) {
+        cancel()
+        return failed(
+          next < first && !isLost(shard)
+            ? { kind: 'truncated', first }
+            : { kind: 'regressed', last: Math.min(last, next - (replaced ? 2 : 1)) },
+        )
+      }
+      for (let record = one.at(next); record !== undefined && one.watchers.has(wake); record = one.at(next)) {
+        before = record
+        next++
+        ends.delivered(shard, record.offset)
+        handler(copyOf(record))
+      }
+    }
+    ends.expected(shard, from - 1)
+    one.watchers.add(wake)
+    cancels.add(cancel)
+    wake()
+    return cancel
   }
 }
 

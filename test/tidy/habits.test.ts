@@ -42,11 +42,33 @@ it('a start does not load cryptography, which takes ten milliseconds: the bundle
 })
 
 /** Files that may be long, with the reason. */
-const long: Readonly<Record<string, string>> = {}
+const long: Readonly<Record<string, string>> = {
+  'src/tsdb/head/head.ts': 'one class, whose hot paths share its private columns',
+}
 
 it('files are small', () => {
   const broken = sourceFiles().filter(({ path, text }) => text.split('\n').length > 600 && !(path in long) && !path.startsWith('test/'))
   expect(broken.map(({ path, text }) => `${path}: ${text.split('\n').length} lines`)).toEqual([])
+})
+
+/** Files that may have a long function, with the reason. */
+const longFunctions = {
+  'src/tsdb/chunks/xor.ts': 'the decoder keeps its state in local variables',
+  'src/scrape/layout-scrape.ts': 'the loop over the lines of a scrape keeps its state in local variables',
+}
+
+it('functions are small', () => {
+  const linesOfCode = (text) => text.split('\n').filter((line) => !/^\s*(\/\/|\/?\*|$)/.test(line))
+  // In formatted code, a declaration ends with a lone brace in the first column, and a method with one in the third
+  const functionsOf = (text) =>
+    Array.from(text.matchAll(/^(?:export )?(?:default )?(?:async )?(function|class)\b[^]*?^\}$/gm)).flatMap(([whole, kind]) =>
+      kind === 'class' ? whole.split(/^ {2}\}$/m) : [whole],
+    )
+  const broken = sourceFiles()
+    .filter(({ path }) => !path.startsWith('test/') && !(path in longFunctions))
+    .flatMap(({ path, text }) => functionsOf(text).map((one) => ({ path, lines: linesOfCode(one) })))
+    .filter(({ lines }) => lines.length > 125)
+  expect(broken.map(({ path, lines }) => `${path}: ${lines[0].trim()} has ${lines.length} lines of code`)).toEqual([])
 })
 
 it('folders are small, except for lists of plugins', () => {
