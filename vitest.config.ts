@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 // These tests leave nothing behind. One process runs many of their files, so it loads and optimizes the sources once.
 // The soak test is excluded because it measures the memory of its process
@@ -9,6 +10,17 @@ const unit = ['test/{unit,conformance,tidy}/**/*.test.ts']
 const root = import.meta.dirname.replaceAll('\\', '/')
 /** The program's sources, except for the web application, whose JSX Node cannot load. */
 const sources = new RegExp(`${root.replace(/[^\w/]/g, '\\$&')}/(actors|cluster|protocols|src(?!/ui/))/`)
+
+/** On a clean clone Vitest knows no durations, and would start these small files last. */
+const longest = /\/(twin\/twin|sim\/(hive|promql-scripts|storage-crash))\.test\.ts$/
+
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number => (longest.test(moduleId) ? 0 : 1)
+    // Files of a project stay together, because a process is only reused for the next file of its project
+    return (await super.sort(files)).sort((a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b))
+  }
+}
 
 export default defineConfig({
   test: {
@@ -25,6 +37,7 @@ export default defineConfig({
     execArgv: ['--min-semi-space-size=16', '--max-semi-space-size=64'],
     // Twice the cores of a small machine, because many tests wait for other programs
     maxWorkers: 4,
+    sequence: { sequencer: LongestFirst },
     reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/summary-reporter.ts'],
     // Projects start in the order of their names. The long files come first, and the short ones fill the gaps at the end
     projects: [

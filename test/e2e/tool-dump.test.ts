@@ -1,8 +1,8 @@
 // `tool tsdb dump` on the directory of a real server: what it prints is what queries have answered, and it leaves no trace.
 import { execFile } from 'node:child_process'
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
 import { until } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
@@ -111,9 +111,19 @@ async function filled(home: ServerHome, ending: 'SIGKILL' | 'SIGTERM'): Promise<
   return before
 }
 
+const killedHome = new ServerHome({ config, flags })
+afterAll(() => killedHome.remove())
+let killed: Promise<string[]> | undefined
+/** Like `filled` with SIGKILL, but the data is written once and then copied. */
+async function filledAndKilled(home: ServerHome): Promise<string[]> {
+  const answers = await (killed ??= filled(killedHome, 'SIGKILL'))
+  cpSync(killedHome.dataDirectory, home.dataDirectory, { recursive: true })
+  return [...answers]
+}
+
 it('prints what queries answered before kill -9, and changes nothing', { timeout: 120_000 }, async () => {
   const home = newHome()
-  const before = await filled(home, 'SIGKILL')
+  const before = await filledAndKilled(home)
   const files = listing(home.dataDirectory)
   const printed = await dump(home)
   expect(plain(printed).sort()).toEqual(before.sort())
@@ -168,7 +178,7 @@ it('goes on behind a damaged snapshot, and names it', { timeout: 120_000 }, asyn
 
 it('reads the directory of a server that goes on', { timeout: 120_000 }, async () => {
   const home = newHome()
-  await filled(home, 'SIGKILL')
+  await filledAndKilled(home)
   const server = await home.start()
   const acknowledged: string[] = []
   let writing = true
