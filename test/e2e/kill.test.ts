@@ -140,7 +140,8 @@ it.for(lives)('loses no acknowledged sample%s', { timeout: long ? 1_800_000 : 18
     }
     const loads = Array.from({ length: writers }, (_, writer) => load.write(server, writer, rng))
     const before = load.batches
-    await until('the load is real', () => load.batches > before)
+    // A batch spans about 200 ms, so eight rounds fill more than two blocks, however slow the machine is
+    await until('the load is real', () => load.batches >= before + 16, 60_000)
     await sleep(rng.below(400))
     await server.stop('SIGKILL')
     await Promise.all(loads)
