@@ -9,11 +9,11 @@ export interface Bus {
   /** With `queue`, one member of the group gets each message. Returns a function that unsubscribes. */
   subscribe(subject: string, handler: (message: BusMessage, reply: BusReply) => void, queue?: string): () => void
   /**
-   * Returns one answer, or throws PromhiveError UNAVAILABLE (no subscriber) or QUERY_TIMEOUT (deadline passed), or the error that was passed to `reply.fail`.
-   * If there are several subscribers without a queue, all receive the request, and the first answer is returned. `deadlineMs` counts from now.
+   * Returns one response, or throws PromhiveError UNAVAILABLE (no subscriber) or QUERY_TIMEOUT (deadline passed), or the error that was passed to `reply.fail`.
+   * If there are several subscribers without a queue, all receive the request, and the first response is returned. `deadlineMs` counts from now.
    */
   request(subject: string, message: BusMessage, deadlineMs: number): Promise<BusMessage>
-  /** Yields answers until the responder ends. The loop sends the request when it starts, and stops the responder when it is left. `deadlineMs` is for all of it. */
+  /** Yields responses until the responder ends. The loop sends the request when it starts, and stops the responder when it is left. `deadlineMs` is for all of it. */
   stream(subject: string, message: BusMessage, deadlineMs: number): AsyncIterable<BusMessage>
 }
 /** `body` is anything msgpackr or a structured clone can carry; `transfer` lists buffers in it that the sender gives away. */
@@ -21,9 +21,9 @@ export type BusMessage = Readonly<{ body: unknown; transfer?: readonly ArrayBuff
 export interface BusReply {
   /** False once the other side has gone: stop working. */
   readonly wanted: boolean
-  /** One answer of a stream, or the only one of a request. */
+  /** One response of a stream, or the only one of a request. */
   send(message: BusMessage): void
-  /** Resolves when the other side has room for more, or has gone. Long streams wait for it between answers; a stream that runs far ahead is failed. */
+  /** Resolves when the other side has room for more, or has gone. Long streams wait for it between responses; a stream that runs far ahead is failed. */
   room(): Promise<void>
   end(): void
   fail(thrown: unknown): void

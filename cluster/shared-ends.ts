@@ -4,7 +4,7 @@ import type { AppendOutcome } from './ports.ts'
 
 type Known = {
   first: number
-  /** Last offset, from the servers' last answer or from a later record. */
+  /** Last offset, from the servers' last response or from a later record. */
   end: number
   /** The highest offset that was ever durable. */
   high: number

@@ -36,15 +36,15 @@ export class HistoryClient {
   async call<Name extends HistoryCall>(name: Name, body: HistoryCalls[Name][0], signal?: Cancellation): Promise<HistoryCalls[Name][1]> {
     const thread = await this.#thread
     const id = this.#ids++
-    const answer = Promise.withResolvers<unknown>()
-    this.#calls.set(id, answer)
+    const response = Promise.withResolvers<unknown>()
+    this.#calls.set(id, response)
     const post = (message: ToHistory): void => thread.send(message)
     const cancel = (): void => post({ kind: 'cancel', id })
     post({ kind: 'call', id, name, body })
     if (signal?.aborted === true) cancel()
     else signal?.addEventListener('abort', cancel, { once: true })
     try {
-      return (await answer.promise) as HistoryCalls[Name][1]
+      return (await response.promise) as HistoryCalls[Name][1]
     } finally {
       signal?.removeEventListener('abort', cancel)
       this.#calls.delete(id)

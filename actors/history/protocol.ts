@@ -1,9 +1,9 @@
 // Messages to and from the history's thread.
-import type { HistoryOverview } from '../../protocols/http/history-answers.ts'
+import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { ErrorCode } from '../../src/base/errors.ts'
 import type { HistoryOptions, HistoryStatus } from '../../src/history/history.ts'
 import type { HiveWindow } from '../../src/history/window.ts'
-import type { HistoryAnswer, HistoryIdentity, HistoryRequest, LabelAnswer, LabelRequest } from '../../src/history/reader.ts'
+import type { HistoryResponse, HistoryIdentity, HistoryRequest, LabelResponse, LabelRequest } from '../../src/history/reader.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
@@ -17,8 +17,8 @@ export type HistorySetup = Readonly<{
 export type HistoryCalls = Readonly<{
   /** Lists the bucket. Fails if the bucket can't be used. */
   list: [null, null]
-  read: [HistoryRequest, HistoryAnswer]
-  labelTexts: [LabelRequest, LabelAnswer]
+  read: [HistoryRequest, HistoryResponse]
+  labelTexts: [LabelRequest, LabelResponse]
   identify: [HistoryIdentity, null]
   /** Uploads the waiting blocks. */
   upload: [null, null]

@@ -47,7 +47,7 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
     Promise.resolve()
       .then(() => handler(body, cancel))
       .then(
-        (answer) => post({ kind: 'answer', id, body: answer }),
+        (response) => post({ kind: 'answer', id, body: response }),
         (thrown: unknown) => {
           const known = thrown instanceof PromhiveError ? thrown : null
           if (known === null)

@@ -1,4 +1,4 @@
-// Knows until when a replica of a shard has received all records. The servers answer for each log separately, so that an answer for one shard says nothing about
+// Knows until when a replica of a shard has received all records. The servers answer for each log separately, so that a response for one shard says nothing about
 // another.
 
 /** `end` and `atMs`: the oldest confirmation that the replica has not reached yet. */

@@ -3,7 +3,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { goneOf } from '../../cluster/placement/later-logs.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import type { GoneStatus } from '../../protocols/http/cluster-answers.ts'
+import type { GoneStatus } from '../../protocols/http/cluster-responses.ts'
 import type { Membership } from '../membership/membership.ts'
 
 export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>

@@ -40,12 +40,12 @@ export async function handOver(
   }
   for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
     const range = { matchers: everything, startMs, endMs: startMs + spanMs - 1, samplesMax: Infinity }
-    const answers = (await workers.requestAbout([shard], operations.samples, range)).flat()
-    for (let from = 0; from < answers.length;) {
+    const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
+    for (let from = 0; from < responses.length;) {
       let to = from
       let count = 0
-      while (to < answers.length && count < samplesPerBatch) count += answers[to++]!.times.length
-      await write(answers.slice(from, to))
+      while (to < responses.length && count < samplesPerBatch) count += responses[to++]!.times.length
+      await write(responses.slice(from, to))
       samples += count
       from = to
     }

@@ -136,8 +136,8 @@ export class HintSender {
       if (bytes > requestBytesMax) break
     }
     const request: HintRequest = { kind: 'early', records, after }
-    const answer = node === membership.number ? showHinted(workers, request) : peers.request(node, request, deadlineMs)
-    const lacking = ((await answer) as readonly number[] | null) ?? []
+    const response = node === membership.number ? showHinted(workers, request) : peers.request(node, request, deadlineMs)
+    const lacking = ((await response) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
     // a node that has refused even the first record has no replica yet, and is asked again later
     const rewound = lacking.filter((shard) => shown.delete(shard))

@@ -1,7 +1,7 @@
 // Queries to the whole hive: each shard is read from its leader, the first living node with an in-sync replica. That node applies a record before the record's writer gets the
-// acknowledgement, so its answer contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
+// acknowledgement, so its response contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
 // are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their replicas have all known records.
-// Shards without an answer, and samples that this part of the hive may lack, are gaps in the answer (actors/storage-shard/shared/gaps.ts), which the caller receives.
+// Shards without a response, and samples that this part of the hive may lack, are gaps in the response (actors/storage-shard/shared/gaps.ts), which the caller receives.
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -43,7 +43,7 @@ const deadlineMs = 600_000
 const viewDeadlineMs = 3_000
 /** For how long a shard's new leader may lack records that the one before it has acknowledged to writers. */
 export const settledMs = 10_000
-/** The wait before all nodes are asked again for a shard without an answer: most broken connections are restored immediately. */
+/** The wait before all nodes are asked again for a shard without a response: most broken connections are restored immediately. */
 const againMs = 250
 /** How long an unreachable node is asked only after the others. */
 const unresponsiveMs = 10_000
@@ -115,7 +115,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
-    const answers: A[] = []
+    const responses: A[] = []
     /** Shards that no node with an in-sync replica answers for. */
     const lost: number[] = []
     let why: PromhiveError | null = null
@@ -162,7 +162,7 @@ export class HiveHolders implements SeriesHolders {
             else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
             else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
           }
-          return appendAll(answers, outcome.value)
+          return appendAll(responses, outcome.value)
         }
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
@@ -171,12 +171,12 @@ export class HiveHolders implements SeriesHolders {
         appendAll(open, shards)
       })
     }
-    if (gaps !== undefined && lost.length > 0) appendAll(answers, await this.#requestPartial(lost, operation, request, gaps, signal))
-    if (answers.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
-    return answers
+    if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
+    if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
+    return responses
   }
 
-  /** Asks whether the servers are there, where little is written; one answer serves all queries of the next seconds. */
+  /** Asks whether the servers are there, where little is written; one response serves all queries of the next seconds. */
   #probe(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#probedMs > quietMsMax) {
@@ -357,9 +357,9 @@ export class HiveHolders implements SeriesHolders {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !reached.has(node)) return [node, all]
-      const answer =
+      const response =
         node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
-      return [node, ((await answer.catch(() => all)) as number[] | null) ?? []]
+      return [node, ((await response.catch(() => all)) as number[] | null) ?? []]
     }
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }

@@ -21,7 +21,7 @@ const keepAfterMs = 1_000
 const unheardMs = 2_000
 const fullMs = 30_000
 const unansweredMs = 5_000
-/** A node that has had no answer from the NATS servers for this time does not know whether others have written since. */
+/** A node that has had no response from the NATS servers for this time does not know whether others have written since. */
 export const quietMsMax = 3_000
 /** How long a writer keeps a record that replicas have applied: their nodes write it to disk a little later (received-records.ts). */
 const freshMs = 10_000

@@ -2,7 +2,7 @@
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import type { Http, HttpAnswer, HttpClient } from '../../src/ports/http.ts'
+import type { Http, HttpResponse, HttpClient } from '../../src/ports/http.ts'
 import { nodeOf, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import {
   decodeFailure,
@@ -15,7 +15,7 @@ import {
 import type { Membership } from '../membership/membership.ts'
 
 /** Larger query results would be too much for the node that asks. */
-const answerBytesMax = 1 << 30
+const responseBytesMax = 1 << 30
 /** When a request takes longer, the other node is asked whether it is still there. */
 const patienceMs = 2_000
 
@@ -58,9 +58,9 @@ export class Peers {
       if (wasAlive && !membership.isAlive(node)) cancel()
     })
     const unwait = this.#whileReached(peer, cancel)
-    let answer: HttpAnswer
+    let response: HttpResponse
     try {
-      answer = await this.#send(peer, request, timeoutMs, stop)
+      response = await this.#send(peer, request, timeoutMs, stop)
     } catch (thrown) {
       if (signal?.aborted === true) throw thrown
       throw new PromhiveError('UNAVAILABLE', `cannot ask ${peer.name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`, {
@@ -71,19 +71,19 @@ export class Peers {
       unwatch()
       unwait()
     }
-    if (answer.status === 200) return decodePeerMessage(answer.body)
-    if (answer.status === 500) throw decodeFailure(answer.body)
-    throw new PromhiveError('UNAVAILABLE', `cannot ask ${peer.name}: it answers ${answer.status}`, { node })
+    if (response.status === 200) return decodePeerMessage(response.body)
+    if (response.status === 500) throw decodeFailure(response.body)
+    throw new PromhiveError('UNAVAILABLE', `cannot ask ${peer.name}: it answers ${response.status}`, { node })
   }
 
-  #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<HttpAnswer> {
+  #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<HttpResponse> {
     return this.#client(peer).request({
       method: 'POST',
       url: peer.address + peerPath,
       headers: { [peerSecretHeader]: this.#membership.table.secret, 'content-type': 'application/octet-stream' },
       body: encodePeerMessage(request),
       timeoutMs,
-      bodyBytesMax: answerBytesMax,
+      bodyBytesMax: responseBytesMax,
       compression: false,
       ...(signal !== undefined && { signal }),
     })

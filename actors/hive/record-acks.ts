@@ -107,7 +107,7 @@ export class RecordAcks {
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
-    // no node stands in for the first one of the table because of a single lost answer
+    // no node stands in for the first one of the table because of a single lost response
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 

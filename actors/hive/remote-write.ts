@@ -31,7 +31,7 @@ export class HiveRemoteWrite {
   /** Sends metadata, and no shard's samples. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
-  #asked: Readonly<{ atMs: number; answer: Promise<readonly SentMetadata[]> }> | null = null
+  #asked: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
   #timer: Timer | null = null
   #unwatch: () => void = () => {}
 
@@ -75,8 +75,9 @@ export class HiveRemoteWrite {
   /** Asked once for all shards. */
   #allMetadata(): Promise<readonly SentMetadata[]> {
     const nowMs = this.#deps.remoteWrite.clock.monotonicMs()
-    if (this.#asked === null || nowMs - this.#asked.atMs > metadataEveryMs) this.#asked = { atMs: nowMs, answer: this.#deps.allMetadata() }
-    return this.#asked.answer
+    if (this.#asked === null || nowMs - this.#asked.atMs > metadataEveryMs)
+      this.#asked = { atMs: nowMs, response: this.#deps.allMetadata() }
+    return this.#asked.response
   }
 
   async #poll(): Promise<void> {

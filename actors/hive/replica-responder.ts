@@ -30,7 +30,7 @@ const patientWaitMs = 10_000
 /** A replica that lacks more records than this is still catching up. */
 const behindMax = 20
 const appliedPollMs = 5
-/** How long an answer to another node waits for the end of a log from the servers. */
+/** How long a response to another node waits for the end of a log from the servers. */
 const viewWaitMs = 1_000
 
 export class ReplicaResponder implements OwnReplicas {
@@ -88,15 +88,15 @@ export class ReplicaResponder implements OwnReplicas {
         await this.#untilApplied(shard, offset, isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs)
       }),
     )
-    const answers = await workers.requestAbout(shards, operation, request, signal)
-    // the answers may lack a replica that was dropped in the meantime
+    const responses = await workers.requestAbout(shards, operation, request, signal)
+    // the responses may lack a replica that was dropped in the meantime
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the copy of shard ${moved} was moved in the meantime`, { shard: moved })
-    return answers
+    return responses
   }
 
-  /** Returns this node's knowledge, for a node that gets no answer from the servers. If this node gets none either, the end is the last record received or written here. */
+  /** Returns this node's knowledge, for a node that gets no response from the servers. If this node gets none either, the end is the last record received or written here. */
   async view(shards: readonly number[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership

@@ -163,7 +163,7 @@ export class SentPositions implements PositionStore {
           this.#storedMs = clock.monotonicMs()
           return true
         }
-        // the answer to an earlier write may have been lost
+        // the response to an earlier write may have been lost
         const found = await readSent(value)
         if (found !== null && found.owner !== node) {
           this.isLost = true

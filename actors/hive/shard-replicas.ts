@@ -1,6 +1,6 @@
 // This node's replicas of shards: creates those that the hive's table assigns to this node from another node's files, and drops those that it no longer assigns.
 import { logOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { ReplicaStatus } from '../../protocols/http/cluster-answers.ts'
+import type { ReplicaStatus } from '../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -216,8 +216,8 @@ export class ShardReplicas {
     const about = { shards: [shard], offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
       const request = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
-      const answer = await peers.request(node, request, inSyncWaitMs).catch(() => null)
-      if (answer !== null) return true
+      const response = await peers.request(node, request, inSyncWaitMs).catch(() => null)
+      if (response !== null) return true
     }
     return false
   }

@@ -47,7 +47,7 @@ const lostMsMax = 10_000
 const baseDeadlineMs = 5_000
 const forgetMs = 600_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
-/** The maximum wait for a node that hands over, which waits for the answers to its requests. */
+/** The maximum wait for a node that hands over, which waits for the responses to its requests. */
 const handOverMsMax = 30_000
 
 type State =
@@ -248,15 +248,15 @@ export class ShardSender {
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
-    const answers = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, baseDeadlineMs)))
-    const known = answers.flatMap((answer) =>
-      answer.status === 'fulfilled' && answer.value instanceof Uint8Array ? [decodeSent(answer.value)] : [],
+    const responses = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, baseDeadlineMs)))
+    const known = responses.flatMap((response) =>
+      response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
     )
     if (this.known !== null) known.push(this.known)
     const farthest = known.sort((a, b) => neededOf(b) - neededOf(a))[0]
     return {
       sent: farthest === undefined ? null : { ...farthest, version: 0 },
-      isSure: answers.every(({ status }) => status === 'fulfilled'),
+      isSure: responses.every(({ status }) => status === 'fulfilled'),
     }
   }
 

@@ -1,5 +1,5 @@
 // Stores the records that this node writes while the NATS servers are unavailable on its disk, and sends them in order afterwards. Some are sent twice,
-// because an answer was lost or the node has restarted; their shard drops the duplicates. A record is kept until a replica has applied it, because the servers
+// because a response was lost or the node has restarted; their shard drops the duplicates. A record is kept until a replica has applied it, because the servers
 // may lose records that they have accepted.
 //
 //   spool   │ applied │ taken by the servers │ to be sent │
@@ -155,7 +155,7 @@ export class Spool {
     if (this.#waits(shard)) this.#begin(shard)
   }
 
-  /** Warns only when the servers stay down: a lost answer, or a change of their leader, needs no message. */
+  /** Warns only when the servers stay down: a lost response, or a change of their leader, needs no message. */
   #warnLater(): void {
     if (this.#isWatched) return
     this.#isWatched = true

@@ -7,7 +7,7 @@ import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
-import type { PeerAnswers } from './peer-answers.ts'
+import type { PeerResponder } from './peer-responder.ts'
 import type { Peers } from './peers.ts'
 
 export type WindowCollectorDependencies = Readonly<{
@@ -15,7 +15,7 @@ export type WindowCollectorDependencies = Readonly<{
   peers: Pick<Peers, 'request'>
   fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
   /** What this node gives itself. */
-  own: Pick<PeerAnswers, 'window' | 'take'>
+  own: Pick<PeerResponder, 'window' | 'take'>
   disk: Disk
 }>
 

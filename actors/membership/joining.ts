@@ -123,7 +123,7 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
   let number = known?.number ?? 0
   let isTooLate = false
   await localTable.change((table) => {
-    // the node may already have an entry, if it missed the answer or lost its disk: with a second number, the first one's shards would have no node
+    // the node may already have an entry, if it missed the response or lost its disk: with a second number, the first one's shards would have no node
     const before =
       known === null
         ? table.nodes.find((one) => one.name === name && one.address === address && one.state !== 'left')

@@ -16,7 +16,7 @@ export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock:
 
 const fileShape = object({ check: count, table: text })
 const retryMs = 500
-/** Members read the table every few seconds (lost-table.ts): a longer time without an answer is an outage. */
+/** Members read the table every few seconds (lost-table.ts): a longer time without a response is an outage. */
 const outageMs = 10_000
 /** How far a restored table's revision is ahead, so that members that still change the old table never reach it. */
 export const revisionsAhead = 1_000_000

@@ -52,7 +52,7 @@ export interface Membership {
   unseenBy?(jobs: () => readonly string[]): void
   /** Called when this node ends its scrapes and rules for good, so that others need not wait until the whole shutdown is over. */
   endWork?(): void
-  /** False once a node has been unresponsive for some seconds. While this node itself is partitioned, the answers stay as they were. */
+  /** False once a node has been unresponsive for some seconds. While this node itself is partitioned, the responses stay as they were. */
   isAlive(node: number): boolean
   /** For how many ms a node has been unresponsive. */
   sinceHeartbeatMs(node: number): number

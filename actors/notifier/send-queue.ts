@@ -12,8 +12,8 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import type { SendWork } from './machine.ts'
 import { sendLoop } from './machine.ts'
 
-/** Limit of an answer. Larger answers are refused, because Alertmanagers answer with few bytes. */
-const answerBytesMax = 1 << 20
+/** Limit of a response. Larger responses are refused, because Alertmanagers answer with few bytes. */
+const responseBytesMax = 1 << 20
 
 export type SendQueueDependencies = Readonly<{
   runtime: ActorRuntime
@@ -105,7 +105,7 @@ export class SendQueue implements SendWork {
       headers: { 'content-type': 'application/json', 'user-agent': userAgent },
       body: encodeAlerts(alerts),
       timeoutMs,
-      bodyBytesMax: answerBytesMax,
+      bodyBytesMax: responseBytesMax,
     })
     if (status < 200 || status > 299) throw new PromhiveError('UNAVAILABLE', `bad response status ${status}`, { url, status })
   }

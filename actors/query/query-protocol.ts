@@ -12,7 +12,7 @@ export type QueryRequest = Readonly<{
   stepMs: number
   /** `json`: the API's `data` as bytes; `columns`: the same with a column for each series of a range query; `vector`: for rules; `cost`: only an estimate. */
   form: 'json' | 'columns' | 'vector' | 'cost'
-  /** Limit of series in the answer; 0 = none. */
+  /** Limit of series in the response; 0 = none. */
   limit: number
   stats: 'none' | 'basic' | 'all'
   lookbackMs: number
@@ -21,7 +21,7 @@ export type QueryRequest = Readonly<{
   /** Limits of series and samples that all selectors may read; 0 = none. */
   seriesMax: number
   samplesReadMax: number
-  /** Estimated cost, which the answer shows next to the actual cost. */
+  /** Estimated cost, which the response shows next to the actual cost. */
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
   promql: PromqlFeatures

@@ -58,7 +58,7 @@ export type QueryAnswer = Readonly<{
   warnings: readonly string[]
   infos: readonly string[]
 }>
-/** What a request may set with --enable-feature=query-cost: lower limits, and whether the answer shows the cost. */
+/** What a request may set with --enable-feature=query-cost: lower limits, and whether the response shows the cost. */
 export type CostInput = CostLimits & Readonly<{ isShown: boolean }>
 
 export type QueryInput = Readonly<{
@@ -71,7 +71,7 @@ export type QueryInput = Readonly<{
   useStartTimestamps: boolean | null
   /** Null if the feature is off. */
   cost: CostInput | null
-  /** Whether an incomplete answer is returned with a warning, or refused; default: true. */
+  /** Whether an incomplete response is returned with a warning, or refused; default: true. */
   partialResponse?: boolean
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
@@ -179,7 +179,7 @@ export class QueryService {
     return { estimate: cost, warnings }
   }
 
-  /** Adds an estimate to the request if the answer is to show it next to the actual cost. */
+  /** Adds an estimate to the request if the response is to show it next to the actual cost. */
   async #withEstimate(request: QueryRequest, query: QueryInput, signal: Cancellation): Promise<QueryRequest> {
     if (query.cost?.isShown !== true) return request
     const { estimate } = await this.cost(query, request, signal)
@@ -190,27 +190,27 @@ export class QueryService {
   async ruleQuery(expr: string, timeMs: number, signal: Cancellation, origin: QueryOrigin | null = null): Promise<QueryVector> {
     const input = { query: expr, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
     const request = this.#request(input, { startMs: timeMs, endMs: timeMs, stepMs: 0 }, 'vector')
-    const answer = await this.#run<VectorResponse>(request, origin, signal)
+    const response = await this.#run<VectorResponse>(request, origin, signal)
     return {
-      labels: answer.labels,
-      values: answer.values,
-      ...(answer.histograms === null ? {} : { histograms: answer.histograms }),
-      warnings: answer.warnings,
-      ...(answer.lacks !== undefined && { lacks: answer.lacks }),
+      labels: response.labels,
+      values: response.values,
+      ...(response.histograms === null ? {} : { histograms: response.histograms }),
+      warnings: response.warnings,
+      ...(response.lacks !== undefined && { lacks: response.lacks }),
     }
   }
 
   /** The newest float of each matching series in the range, which may be a staleness marker. */
   async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
     const gaps = new Gaps({ startMs })
-    const answers = await this.#options.holders.requestAll(operations.lastFloats, { matchers, startMs, endMs }, signal, gaps)
+    const responses = await this.#options.holders.requestAll(operations.lastFloats, { matchers, startMs, endMs }, signal, gaps)
     const lacks = gaps.isEmpty ? {} : { lacks: gaps.warnings() }
-    if (answers.length === 1) return { ...answers[0]!, ...lacks }
+    if (responses.length === 1) return { ...responses[0]!, ...lacks }
     return {
       ...lacks,
-      labels: answers.flatMap((answer) => answer.labels),
-      times: joined(answers.map(({ times }) => times)),
-      values: joined(answers.map(({ values }) => values)),
+      labels: responses.flatMap((response) => response.labels),
+      times: joined(responses.map(({ times }) => times)),
+      values: joined(responses.map(({ values }) => values)),
     }
   }
 
@@ -262,7 +262,7 @@ export class QueryService {
     }
   }
 
-  /** Waits for a slot, and runs the query. Its slot becomes free only when no worker is busy with it any more, which may be after the answer. */
+  /** Waits for a slot, and runs the query. Its slot becomes free only when no worker is busy with it any more, which may be after the response. */
   async #run<T extends QueryResponse | VectorResponse | CostResponse>(
     request: QueryRequest,
     origin: QueryOrigin | null,
@@ -283,16 +283,16 @@ export class QueryService {
     this.#queued.observe(queuedMs)
     const timeoutMs = request.timeoutMs - queuedMs
     try {
-      const answer = await this.#answered<T>({ ...request, queuedMs, timeoutMs }, slot, signal, origin?.span ?? null)
-      this.#prepared.observe(answer.prepareMs)
-      this.#evaluated.observe(answer.evalMs)
-      this.#sorted.observe(answer.sortMs)
-      this.#samplesTotal.inc(answer.samples.total)
-      this.#samplesRead.inc(answer.samples.read)
-      if (request.form !== 'cost') this.#cost?.answered(answer.samples)
-      if (this.#options.log.isOn) this.#log(request, origin, null, { queuedMs, ...answer }, answer.samples)
-      if (origin?.span) traceQuery(origin.span, request.query, asked, clock.monotonicMs(), { queuedMs, ...answer })
-      return answer
+      const response = await this.#answered<T>({ ...request, queuedMs, timeoutMs }, slot, signal, origin?.span ?? null)
+      this.#prepared.observe(response.prepareMs)
+      this.#evaluated.observe(response.evalMs)
+      this.#sorted.observe(response.sortMs)
+      this.#samplesTotal.inc(response.samples.total)
+      this.#samplesRead.inc(response.samples.read)
+      if (request.form !== 'cost') this.#cost?.answered(response.samples)
+      if (this.#options.log.isOn) this.#log(request, origin, null, { queuedMs, ...response }, response.samples)
+      if (origin?.span) traceQuery(origin.span, request.query, asked, clock.monotonicMs(), { queuedMs, ...response })
+      return response
     } catch (thrown) {
       this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
       // As in Prometheus, a query that cannot be parsed is neither logged nor counted
@@ -305,7 +305,7 @@ export class QueryService {
     }
   }
 
-  /** Settles with the answer, or with an error if the client disconnects or the time is over. In that case the work is cancelled, and the slot becomes free when it has stopped. */
+  /** Settles with the response, or with an error if the client disconnects or the time is over. In that case the work is cancelled, and the slot becomes free when it has stopped. */
   #answered<T extends QueryResponse | VectorResponse | CostResponse>(
     request: QueryRequest,
     slot: number,
@@ -334,10 +334,10 @@ export class QueryService {
       if (signal.aborted) canceled()
       else signal.addEventListener('abort', canceled, { once: true })
       this.#evaluate<T>(request, stop, span).then(
-        (answer) => {
+        (response) => {
           end()
-          if (!gone) resolve(answer)
-          else if ('data' in answer) releasePages(answer.data)
+          if (!gone) resolve(response)
+          else if ('data' in response) releasePages(response.data)
         },
         (thrown: unknown) => {
           end()

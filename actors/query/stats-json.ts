@@ -1,4 +1,4 @@
-// Writes the member `stats` in the answer to a query.
+// Writes the member `stats` in the response to a query.
 import type { JsonBytes } from '../../src/model/json-bytes.ts'
 import { formatFloatF } from '../../src/model/number-text.ts'
 import type { QueryCost, QueryStats } from '../../src/promql/engine.ts'

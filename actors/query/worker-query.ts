@@ -1,7 +1,7 @@
 // Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Of several workers, one coordinates:
 //
 //   main ─queryStart─▶ coordinator: plan ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ answer
-import type { WorkerState, Answer, Handlers, RequestContext } from '../storage-shard/worker/state.ts'
+import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage-shard/worker/state.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SharedPages } from '../../src/base/shared-pages.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
@@ -29,7 +29,7 @@ import { queryValueSteps } from '../../src/promql/result-json.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
 import { remotePart } from '../remote-read/series-part.ts'
 import { mergedSource, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
-import { WrittenAnswer } from '../storage-shard/worker/written-response.ts'
+import { WrittenResponse } from '../storage-shard/worker/written-response.ts'
 import type {
   CostResponse,
   LeavesRequest,
@@ -41,7 +41,7 @@ import type {
 } from './query-protocol.ts'
 import { writeCost, writeStats } from './stats-json.ts'
 
-/** Limit of warnings, and of infos, in an answer. */
+/** Limit of warnings, and of infos, in a response. */
 const annotationsMax = 10
 
 type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
@@ -53,7 +53,7 @@ type Coordinated = {
   stage: number
   timing: Timing
   context: RequestContext
-  /** Steps that are left out of the answer, because samples are missing. */
+  /** Steps that are left out of the response, because samples are missing. */
   hidden: HiddenSteps
 }
 
@@ -85,7 +85,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
         if (request.form === 'cost') {
           const source = sourceOf(view, context)
           for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
-          return { body: costAnswer(request, evaluation, timing, context) }
+          return { body: costResponse(request, evaluation, timing, context) }
         }
         yield* leavesSteps(planned, evaluation, sourceOf(view, context), budget)
       } finally {
@@ -93,7 +93,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
       }
       const result = yield* evaluation.resultSteps()
       timing.evaluatedMs = context.monotonicMs()
-      return yield* answerSteps(request, result, timing, budget, context, pages)
+      return yield* responseSteps(request, result, timing, budget, context, pages)
     },
     *queryStart(request, context) {
       const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
@@ -157,16 +157,16 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
     },
   }
 
-  /** Yields the leaves of the next stage, or the answer. */
+  /** Yields the leaves of the next stage, or the response. */
   function* nextSteps(
     id: number,
     { request, planned, evaluation, budget, stage, timing, hidden }: Coordinated,
     context: RequestContext,
-  ): Steps<Answer<StageResponse>> {
+  ): Steps<WorkerResponse<StageResponse>> {
     if (request.form === 'cost') {
       if (stage === 0 && planned.leaves.length > 0) return { body: { kind: 'leaves', id, leaves: sampledLeaves(planned) } }
       coordinated.delete(id)
-      return { body: { kind: 'answer', answer: costAnswer(request, evaluation, timing, context) } }
+      return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
     }
     const leaves = planned.stages[stage]
     if (leaves !== undefined) {
@@ -176,7 +176,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
     const whole = yield* evaluation.resultSteps()
     const result = { ...whole, value: withoutSteps(whole.value, hidden) }
     timing.evaluatedMs = context.monotonicMs()
-    const { body, transfer } = yield* answerSteps(request, result, timing, budget, context, pages)
+    const { body, transfer } = yield* responseSteps(request, result, timing, budget, context, pages)
     return {
       body: { kind: 'answer', answer: body },
       ...(transfer === undefined ? {} : { transfer }),
@@ -207,7 +207,7 @@ function budgetOf(
   })
 }
 
-function costAnswer(request: QueryRequest, evaluation: Evaluation, timing: Timing, context: RequestContext): CostResponse {
+function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Timing, context: RequestContext): CostResponse {
   const { cost } = evaluation
   const samples = { total: 0, read: cost.samplesRead, peak: 0, series: cost.seriesTouched, perStep: null }
   const warnings = /\binfo\s*\(/.test(request.query)
@@ -249,14 +249,14 @@ function planOf(request: QueryRequest): Plan {
   })
 }
 
-function* answerSteps(
+function* responseSteps(
   request: QueryRequest,
   result: QueryResult,
   timing: Timing,
   budget: Budget,
   context: RequestContext,
   pages: SharedPages,
-): Steps<Answer<QueryResponse | VectorResponse>> {
+): Steps<WorkerResponse<QueryResponse | VectorResponse>> {
   const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
   const prepareMs = timing.preparedMs - timing.startedMs
   const evalMs = timing.evaluatedMs - timing.preparedMs
@@ -280,7 +280,7 @@ function* answerSteps(
   }
   const { value, truncated } = limited(result.value, request.limit)
   const samples = sampleCounts(request, result)
-  const written = new WrittenAnswer(pages)
+  const written = new WrittenResponse(pages)
   let finished = false
   try {
     const { out } = written

@@ -1,5 +1,5 @@
 // `remote_read`: asks other servers for the series that a query needs, before the query runs. The query then treats these series as a part of the data. If a server does not
-// answer, its samples are missing and the answer has a warning.
+// answer, its samples are missing and the response has a warning.
 //
 //   leaves of a query ─▶ those that an endpoint is meant for ─▶ POST ─▶ chunks or samples ─▶ columns, by leaf
 import { appendAll } from '../../src/base/append-all.ts'
@@ -34,9 +34,9 @@ export type RemoteReadDependencies = Readonly<{
 export type Wanted = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; stepMs: number }>
 export type RemoteSeries = Readonly<{ series: readonly (readonly SeriesColumns[])[]; warnings: readonly string[] }>
 
-/** Limit of the size of an answer. */
-const answerBytesMax = 1 << 30
-/** How long the answer to `localStartMs` is cached. */
+/** Limit of the size of a response. */
+const responseBytesMax = 1 << 30
+/** How long the response to `localStartMs` is cached. */
 const localStartKeptMs = 60_000
 
 type Endpoint = Readonly<{ options: RemoteReadOptions; name: string; url: string; external: Labels; client: HttpClient }>
@@ -150,14 +150,14 @@ export class RemoteRead {
     const inFlight = this.#inFlight.labels(name, url)
     inFlight.inc()
     try {
-      const answer = await client
+      const response = await client
         .request({
           method: 'POST',
           url: options.url,
           headers,
           body: encodeReadRequest(queries),
           timeoutMs: options.timeoutMs,
-          bodyBytesMax: answerBytesMax,
+          bodyBytesMax: responseBytesMax,
           compression: false,
           signal,
           within,
@@ -165,19 +165,19 @@ export class RemoteRead {
         .catch((thrown: unknown) => {
           throw new PromhiveError('UNAVAILABLE', `error sending request: ${messageOf(thrown)}`, {}, thrown)
         })
-      const contentType = answer.headers['content-type'] ?? ''
+      const contentType = response.headers['content-type'] ?? ''
       const isChunked = contentType.startsWith(chunkedContentType)
       const kind = isChunked ? 'chunked' : contentType.startsWith('application/x-protobuf') ? 'sampled' : 'unsupported'
-      if (answer.status < 200 || answer.status > 299) {
-        const text = new TextDecoder().decode(answer.body.subarray(0, 1024)).trim()
-        throw new PromhiveError('UNAVAILABLE', `remote server ${url} returned http status ${answer.status}: ${text}`)
+      if (response.status < 200 || response.status > 299) {
+        const text = new TextDecoder().decode(response.body.subarray(0, 1024)).trim()
+        throw new PromhiveError('UNAVAILABLE', `remote server ${url} returned http status ${response.status}: ${text}`)
       }
-      this.#total.labels(name, url, kind, String(answer.status)).inc()
+      this.#total.labels(name, url, kind, String(response.status)).inc()
       this.#durations.labels(name, url, kind).observe((clock.monotonicMs() - startedMs) / 1000)
       if (kind === 'unsupported') throw new PromhiveError('DECODE', `unsupported content type: ${contentType}`)
       const results: (readonly SeriesColumns[])[] = isChunked
-        ? decodeFrames(answer.body, queries.length, options.chunkedReadLimitBytes).map((found, i) => found.map((one) => columnsOf(one, queries[i]!))) // prettier-ignore
-        : decodeReadResponse(answer.body, answerBytesMax)
+        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) => found.map((one) => columnsOf(one, queries[i]!))) // prettier-ignore
+        : decodeReadResponse(response.body, responseBytesMax)
       if (results.length !== queries.length) throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
       return results.map((found, i) => {
         const names = new Set(added[i]!.map(([label]) => label))

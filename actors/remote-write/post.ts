@@ -1,4 +1,4 @@
-// Sends a request once and interprets the answer. Source: prometheus storage/remote/client.go.
+// Sends a request once and interprets the response. Source: prometheus storage/remote/client.go.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { retryAfterMs } from '../../src/base/retry-after.ts'
@@ -13,7 +13,7 @@ export type Outcome =
   Readonly<{ kind: 'taken' }> | Readonly<{ kind: 'refused'; why: string }> | Readonly<{ kind: 'retry'; why: string; afterMs: number }>
 
 /** Answers of receivers are short. */
-const answerBytesMax = 1 << 20
+const responseBytesMax = 1 << 20
 const shownBytes = 512
 
 /** Never rejects. */
@@ -37,13 +37,20 @@ export async function post(
   let written = 0
   let text = ''
   try {
-    const request = { method: 'POST', url: options.url, headers, body, timeoutMs: options.timeoutMs, bodyBytesMax: answerBytesMax } as const
-    const answer = await client.request({ ...request, signal })
-    status = answer.status
-    retryAfter = answer.headers['retry-after'] ?? ''
+    const request = {
+      method: 'POST',
+      url: options.url,
+      headers,
+      body,
+      timeoutMs: options.timeoutMs,
+      bodyBytesMax: responseBytesMax,
+    } as const
+    const response = await client.request({ ...request, signal })
+    status = response.status
+    retryAfter = response.headers['retry-after'] ?? ''
     for (const kind of ['samples', 'histograms', 'exemplars'])
-      written += Number(answer.headers[`x-prometheus-remote-write-${kind}-written`] ?? 0)
-    text = new TextDecoder().decode(answer.body.subarray(0, shownBytes)).split('\n')[0]!
+      written += Number(response.headers[`x-prometheus-remote-write-${kind}-written`] ?? 0)
+    text = new TextDecoder().decode(response.body.subarray(0, shownBytes)).split('\n')[0]!
   } catch (thrown) {
     const answered = thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE' ? thrown.detail['status'] : undefined
     if (typeof answered !== 'number') return { kind: 'retry', why: messageOf(thrown), afterMs: 0 }

@@ -86,9 +86,9 @@ function signed(
   const api = new Api(logins, clock, loginTimeoutMs, userAgent, closed)
   return {
     async request(request) {
-      const answer = await client.request({ ...request, headers: { ...request.headers, ...(await sign(api, request)) } })
-      if (answer.status === 401 || answer.status === 403) refused()
-      return answer
+      const response = await client.request({ ...request, headers: { ...request.headers, ...(await sign(api, request)) } })
+      if (response.status === 401 || response.status === 403) refused()
+      return response
     },
     async close() {
       closed.cancel()

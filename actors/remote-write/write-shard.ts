@@ -3,7 +3,7 @@
 //
 //   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
 //                                                                    │ ▲
-//                                5xx, no answer, 429 if configured ──┘ │ the same request after a wait, which doubles each time
+//                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
 import { Cancel } from '../../src/base/cancel.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'

@@ -30,7 +30,7 @@ export class ControlPlane {
   }
 
   /** Answers requests on a channel. Errors go back to the caller; other than PromhiveErrors, they are bugs and also logged. Returns a function that unsubscribes. */
-  answer<Q, A>(channel: Channel<Q, A>, handler: (request: Q) => A | Promise<A>): () => void {
+  handle<Q, A>(channel: Channel<Q, A>, handler: (request: Q) => A | Promise<A>): () => void {
     const { bus, logger } = this.#deps
     const answered = this.#answered.labels(channel.name)
     const failed = this.#failed.labels(channel.name)
@@ -63,7 +63,7 @@ export class ControlPlane {
     return (await this.#deps.bus.request(subjectOf(node, channel), { body: request }, deadlineMs)).body as A
   }
 
-  /** Sends a message to a node without waiting for an answer. */
+  /** Sends a message to a node without waiting for a response. */
   notify<Q>(channel: Channel<Q, null>, message: Q, node = this.node): void {
     this.#deps.bus.publish(subjectOf(node, channel), { body: message })
   }

@@ -3,7 +3,7 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
-import { askMany, askOne, claims, noReply, type ReplyTarget } from './replies.ts'
+import { requestMany, requestOne, claims, noReply, type ReplyTarget } from './replies.ts'
 import { Subjects, type Listener } from './subjects.ts'
 
 /** Messages delivered in one go before the thread may do something else. */
@@ -68,8 +68,8 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
   return {
     publish: (subject, message) => send(subject, message, noReply),
     subscribe: (subject, handler: (message: BusMessage, reply: BusReply) => void, group) => listen(subject, handler, group ?? null),
-    request: (subject, message, deadlineMs) => askOne(clock, subject, deadlineMs, (target) => send(subject, message, target)),
-    stream: (subject, message, deadlineMs) => askMany(clock, subject, deadlineMs, (target) => send(subject, message, target)),
+    request: (subject, message, deadlineMs) => requestOne(clock, subject, deadlineMs, (target) => send(subject, message, target)),
+    stream: (subject, message, deadlineMs) => requestMany(clock, subject, deadlineMs, (target) => send(subject, message, target)),
   }
 }
 

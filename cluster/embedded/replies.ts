@@ -1,4 +1,4 @@
-// Both ends of an answer: the BusReply that a responder gets, and the answers that the asker reads.
+// Both ends of a response: the BusReply that a responder gets, and the responses that the asker reads.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { BusMessage, BusReply } from '../ports.ts'
@@ -13,7 +13,7 @@ export interface ReplyTarget extends BusReply {
 export const windowMessages = 32
 const aheadMessagesMax = 16_384
 
-/** For messages that want no answer. */
+/** For messages that want no response. */
 export const noReply: ReplyTarget = {
   wanted: false,
   send: () => {},
@@ -23,7 +23,7 @@ export const noReply: ReplyTarget = {
   onUnwanted: (notify) => notify(),
 }
 
-/** Creates one reply for each of several responders: the first answer determines the responder, and the others are stopped. */
+/** Creates one reply for each of several responders: the first response determines the responder, and the others are stopped. */
 export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   if (responders === 1) return [target]
   let owner: ReplyTarget | null = null
@@ -64,8 +64,8 @@ export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   })
 }
 
-/** The requesting side: returns answers in the order of arrival, with a deadline. */
-class Answers implements ReplyTarget {
+/** The requesting side: returns responses in the order of arrival, with a deadline. */
+class Replies implements ReplyTarget {
   wanted = true
   readonly #timer: Timer
   readonly #ready: BusMessage[] = []
@@ -103,7 +103,7 @@ class Answers implements ReplyTarget {
     else notify()
   }
 
-  /** Returns the next answer, or null at the end. After the responder's last answer, throws its error, if any. */
+  /** Returns the next response, or null at the end. After the responder's last response, throws its error, if any. */
   async next(): Promise<BusMessage | null> {
     for (;;) {
       const message = this.#ready.shift()
@@ -140,34 +140,35 @@ class Answers implements ReplyTarget {
 }
 
 /** Makes a bus's `request`, as `requestMany` makes its `stream`. @param request brings the request to its responders. */
-export async function askOne(
+export async function requestOne(
   clock: Clock,
   subject: string,
   deadlineMs: number,
   request: (target: ReplyTarget) => void,
 ): Promise<BusMessage> {
-  const answers = new Answers(clock, subject, deadlineMs)
+  const responses = new Replies(clock, subject, deadlineMs)
   try {
-    request(answers)
-    const answer = await answers.next()
-    if (answer === null) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: the responder ended without an answer`, { subject })
-    return answer
+    request(responses)
+    const response = await responses.next()
+    if (response === null)
+      throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: the responder ended without an answer`, { subject })
+    return response
   } finally {
-    answers.leave()
+    responses.leave()
   }
 }
 
-export async function* askMany(
+export async function* requestMany(
   clock: Clock,
   subject: string,
   deadlineMs: number,
   request: (target: ReplyTarget) => void,
 ): AsyncGenerator<BusMessage, void, undefined> {
-  const answers = new Answers(clock, subject, deadlineMs)
+  const responses = new Replies(clock, subject, deadlineMs)
   try {
-    request(answers)
-    for (let message = await answers.next(); message !== null; message = await answers.next()) yield message
+    request(responses)
+    for (let message = await responses.next(); message !== null; message = await responses.next()) yield message
   } finally {
-    answers.leave()
+    responses.leave()
   }
 }

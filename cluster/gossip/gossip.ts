@@ -151,7 +151,7 @@ export class Gossip {
         return this.#prober.onIndirectPing(message, from)
       case 'ack':
       case 'nack':
-        return this.#prober.onAnswer(message)
+        return this.#prober.onResponse(message)
       case 'alive':
         members.alive(message)
         return this.#deps.events.heardAlive(message.node)
@@ -164,7 +164,7 @@ export class Gossip {
     }
   }
 
-  /** Handles a stream that another member opened: reads one message, and sends an answer if one is expected. */
+  /** Handles a stream that another member opened: reads one message, and sends a response if one is expected. */
   async onStream(stream: Stream): Promise<void> {
     const { options, clock, logger, payload, self } = this.#deps
     if (this.#closed || this.#streams >= streamsMax) return stream.close()
@@ -179,7 +179,7 @@ export class Gossip {
         this.#merge(message)
       }
       stream.end()
-      // the other side closes the stream after reading the answer; closing it earlier could discard the answer
+      // the other side closes the stream after reading the response; closing it earlier could discard the response
       await withDeadline(clock, stream, options.tcpTimeoutMs, drain(stream))
     } catch (thrown) {
       logger.debug({ from: printAddress(stream.remote), err: messageOf(thrown) }, 'A stream of a peer failed')
@@ -201,10 +201,10 @@ export class Gossip {
 
   /** Exchanges all data with another member. @throws PromhiveError if it does not answer, or violates the protocol */
   async exchange(to: NodeAddress, join: boolean): Promise<void> {
-    const answer = await this.#request(to, this.#encodeAll(join, this.#deps.options.label), this.#deps.options.tcpTimeoutMs)
-    if (answer.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${answer.message}`)
-    if (answer.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${answer.kind}`)
-    this.#merge(answer)
+    const response = await this.#request(to, this.#encodeAll(join, this.#deps.options.label), this.#deps.options.tcpTimeoutMs)
+    if (response.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${response.message}`)
+    if (response.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${response.kind}`)
+    this.#merge(response)
   }
 
   /** Whether the member at an address has this name. @throws PromhiveError if no member answers */
@@ -212,10 +212,10 @@ export class Gossip {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
       await stream.write(encodeStreamMessage(encodeMessage(ping), this.#deps.options.label))
-      const answer = await readMessage(stream, '', this.#deps.clock, timeoutMs)
-      return answer.kind === 'ack' && answer.sequence === ping.sequence
+      const response = await readMessage(stream, '', this.#deps.clock, timeoutMs)
+      return response.kind === 'ack' && response.sequence === ping.sequence
     } catch (thrown) {
-      // a member with another name closes the stream without an answer
+      // a member with another name closes the stream without a response
       if (messageOf(thrown) === 'EOF') return false
       throw thrown
     } finally {

@@ -1,6 +1,6 @@
 // Notices which members are gone, by pinging one after the other.
 //
-//   ping ──no answer in time──▶ others ping it for us, and a stream is tried ──nothing by the end of the interval──▶ suspected
+//   ping ──no response in time──▶ others ping it for us, and a stream is tried ──nothing by the end of the interval──▶ suspected
 //
 // Where even the others do not answer, this member is the one with a problem: it then takes more time before it suspects anybody.
 import type { AckMessage, IndirectPingMessage, Message, NodeAddress, PingMessage } from '../../protocols/memberlist/messages.ts'
@@ -119,7 +119,7 @@ export class Prober {
     return this.#sequence
   }
 
-  onAnswer({ kind, sequence }: AckMessage): void {
+  onResponse({ kind, sequence }: AckMessage): void {
     this.#asked.get(sequence)?.[kind]()
   }
 

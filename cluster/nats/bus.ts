@@ -2,18 +2,18 @@
 //
 //   requester ── request: bus.<subject>, answers to reply.<requester>.<one|many>.<number> ──▶ responders
 //         ◀── answer, end or fail, with the responder's address ──
-//         ── to the first responder that answered: number of answers read, or cancellation ──▶
+//         ── to the first responder that answered: number of responses read, or cancellation ──▶
 //
-// A responder that answers too late is then told to stop. If the requester cancels before any answer has arrived, it notifies all nodes.
+// A responder that answers too late is then told to stop. If the requester cancels before any response has arrived, it notifies all nodes.
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { askMany, askOne, noReply, windowMessages, type ReplyTarget } from '../embedded/replies.ts'
+import { requestMany, requestOne, noReply, windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 import { checkSubject } from '../embedded/subjects.ts'
 import type { Bus, BusMessage } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
-import { Responder, type Answer } from './responder.ts'
+import { Responder, type Reply } from './responder.ts'
 
 const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: true })
 
@@ -45,27 +45,27 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       pending.delete(requestId)
       return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot ask: nobody listens'))
     }
-    const answer = unpack<Answer>(message)?.value
-    if (answer === undefined) return
-    if (one === undefined || (one.responder !== null && one.responder !== answer.from)) {
-      if (answer.kind === 'answer' && !requestId.includes('.one.')) order(requestId, answer.from, 0)
+    const response = unpack<Reply>(message)?.value
+    if (response === undefined) return
+    if (one === undefined || (one.responder !== null && one.responder !== response.from)) {
+      if (response.kind === 'answer' && !requestId.includes('.one.')) order(requestId, response.from, 0)
       return
     }
-    one.responder = answer.from
-    if (answer.kind === 'answer') {
-      one.target.send({ body: answer.body })
+    one.responder = response.from
+    if (response.kind === 'answer') {
+      one.target.send({ body: response.body })
       if (one.single) return
-      // Regularly sends the number of answers read to the responder, but only while the reader has room.
+      // Regularly sends the number of responses read to the responder, but only while the reader has room.
       void one.target.room().then(() => {
         if (++one.unacked < windowMessages / 4 || !pending.has(requestId)) return
-        order(requestId, answer.from, one.unacked)
+        order(requestId, response.from, one.unacked)
         one.unacked = 0
       })
       return
     }
     pending.delete(requestId)
-    if (answer.kind === 'end') one.target.end()
-    else one.target.fail(new PromhiveError(answer.code, answer.message, answer.detail))
+    if (response.kind === 'end') one.target.end()
+    else one.target.fail(new PromhiveError(response.code, response.message, response.detail))
   }
   const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
     checkSubject(subject)
@@ -110,7 +110,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
         if (cancelled) return
         const subscription = connection.subscribe(`${names.bus}.${subject}`, {
           ...(queue === undefined ? {} : { queue }),
-          callback: (error, message) => void (error === null && !cancelled && responding.answer(message, handler)),
+          callback: (error, message) => void (error === null && !cancelled && responding.respond(message, handler)),
         })
         cancel = () => subscription.unsubscribe()
       })
@@ -120,9 +120,9 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       }
     },
     request: (subject, message, deadlineMs) =>
-      askOne(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, true)),
+      requestOne(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, true)),
     stream: (subject, message, deadlineMs) =>
-      askMany(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, false)),
+      requestMany(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, false)),
   }
 }
 
@@ -168,7 +168,7 @@ function respondingSide(link: NatsLink, names: HiveNames, node: string) {
       else responder.leave()
     }
   }
-  const answer = (message: Msg, handler: (message: BusMessage, reply: ReplyTarget) => void): void => {
+  const respond = (message: Msg, handler: (message: BusMessage, reply: ReplyTarget) => void): void => {
     const body = unpack<unknown>(message)
     if (body === null) return
     let reply: ReplyTarget = noReply
@@ -203,5 +203,5 @@ function respondingSide(link: NatsLink, names: HiveNames, node: string) {
   const leaveAll = (): void => {
     for (const workers of answering.values()) for (const responder of workers.values()) responder.leave()
   }
-  return { ordered, answer, leaveAll }
+  return { ordered, respond, leaveAll }
 }

@@ -46,14 +46,14 @@ export function lastMessage(
       await streams.ensure(stream, config, bytesWhereRequired)
       const expect = headers()
       expect.set(header, String(expected))
-      const answer = await link.store(subject, copy, expect).catch((thrown: unknown) => {
+      const response = await link.store(subject, copy, expect).catch((thrown: unknown) => {
         throw lost(thrown)
       })
-      if (answer === null) {
+      if (response === null) {
         streams.forget(stream)
         throw lost('no NATS server leads its stream at the moment')
       }
-      const { seq, error } = answer
+      const { seq, error } = response
       if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
       if (seq === undefined || error !== undefined) throw lost(refusal(error?.description ?? 'the answer of NATS cannot be read'))
       return seq

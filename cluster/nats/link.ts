@@ -12,7 +12,7 @@ import {
 } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { StoreAnswers } from './answers.ts'
+import { StoreResponses } from './responses.ts'
 import { authenticator } from './credentials.ts'
 import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
@@ -22,7 +22,7 @@ import { connectToNats } from './transport.ts'
 /** Oldest supported version of the server: it has direct reads, and consumers with names. Debian 12 has 2.9.10. */
 const versionMin = [2, 9] as const
 /** How long a stream may take to answer. */
-const answerMs = 2000
+const responseMs = 2000
 /** How long one request about streams waits, and how long it is repeated. */
 const requestMs = 700
 const silenceMsMax = 4000
@@ -31,7 +31,7 @@ const retryMs = 1000
 const reconnectFailuresMax = 20
 
 /** What a stream says to a message: its offset, or why it was not taken. */
-export type StoreAnswer = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
+export type StoreResponse = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
 
 export class NatsLink {
   readonly options: NatsOptions
@@ -49,7 +49,7 @@ export class NatsLink {
   readonly fullStorage: FullStorage
   /** The reasons that were logged since the connection was lost. */
   readonly #reconnectFailures = new Set<string>()
-  #answers: StoreAnswers | null = null
+  #responses: StoreResponses | null = null
   readonly #turns = new Set<(connected: boolean) => void>()
 
   private constructor(options: NatsOptions) {
@@ -76,7 +76,7 @@ export class NatsLink {
     return this.#manager
   }
 
-  /** Sends a request about streams. Repeats it for a while if there is no answer, because a stream does not answer while its leader is being chosen. */
+  /** Sends a request about streams. Repeats it for a while if there is no response, because a stream does not answer while its leader is being chosen. */
   async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
@@ -115,17 +115,17 @@ export class NatsLink {
    * Stores a message in a stream. If no server accepts it, because the stream's leader is being chosen or not yet known everywhere, this is repeated for a
    * while. Throws if the outcome is unknown. Returns null if no server accepted the message.
    */
-  async store(subject: string, message: Uint8Array, headers?: MsgHdrs): Promise<StoreAnswer | null> {
+  async store(subject: string, message: Uint8Array, headers?: MsgHdrs): Promise<StoreResponse | null> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
     for (let waitMs = 20; this.connected; waitMs *= 2) {
-      const answer = await this.#answers!.request(subject, message, answerMs, headers)
-      if (answer !== null) {
-        const result = answer.json<StoreAnswer>()
+      const response = await this.#responses!.request(subject, message, responseMs, headers)
+      if (response !== null) {
+        const result = response.json<StoreResponse>()
         if (result.error !== undefined) this.fullStorage.noteRejection(result.error.description ?? '')
         return result
       }
-      if (clock.monotonicMs() + waitMs - startMs > answerMs) break
+      if (clock.monotonicMs() + waitMs - startMs > responseMs) break
       await clock.sleep(waitMs)
     }
     return null
@@ -181,7 +181,7 @@ export class NatsLink {
     if (this.#closed) return connection.close()
     this.connection = connection
     this.fullStorage.attach(connection)
-    this.#answers = new StoreAnswers(connection, hiveNames(options.hive).inbox, options.clock)
+    this.#responses = new StoreResponses(connection, hiveNames(options.hive).inbox, options.clock)
     this.#turn(true)
     void this.#watch(connection)
   }
@@ -223,7 +223,7 @@ export class NatsLink {
     this.options.logger.warn({ why }, 'Cannot reconnect to NATS')
   }
 
-  /** Logs what NATS refuses, from the first request on: a user who may not receive answers would otherwise only see requests time out. */
+  /** Logs what NATS refuses, from the first request on: a user who may not receive responses would otherwise only see requests time out. */
   async #watchRefusals(connection: NatsConnection): Promise<void> {
     for await (const status of connection.status()) {
       // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
@@ -235,7 +235,7 @@ export class NatsLink {
   #turn(connected: boolean): void {
     if (this.connected === connected) return
     this.connected = connected
-    if (!connected) this.#answers?.lost()
+    if (!connected) this.#responses?.lost()
     for (const task of this.#turns) task(connected)
   }
 }

@@ -5,7 +5,7 @@ import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../por
 import { readFailed } from '../read-failure.ts'
 import { SharedEnds } from '../shared-ends.ts'
 import { Feed } from './feed.ts'
-import type { NatsLink, StoreAnswer } from './link.ts'
+import type { NatsLink, StoreResponse } from './link.ts'
 import type { NatsCounts } from './metrics.ts'
 import type { HiveNames } from './names.ts'
 import { isFull, refusal } from './problem.ts'
@@ -82,18 +82,18 @@ class NatsLog implements SharedLog {
       if (this.#ends.isLost(shard)) return { kind: 'ambiguous', why: 'the log has lost its end' }
     }
     const heard = this.#ends.heard(shard)
-    let answer: StoreAnswer | null
+    let response: StoreResponse | null
     try {
-      answer = await this.#link.store(this.#names.logSubject(shard), message)
+      response = await this.#link.store(this.#names.logSubject(shard), message)
     } catch (thrown) {
       return { kind: 'ambiguous', why: messageOf(thrown) }
     }
-    if (answer === null) {
+    if (response === null) {
       // The stream has no leader, or is gone.
       this.#streams.forget(this.#names.logStream(shard))
       return { kind: 'unavailable', why: 'no NATS server leads the stream at the moment' }
     }
-    const { seq, error } = answer
+    const { seq, error } = response
     if (seq !== undefined && error === undefined) return this.#ends.acknowledged(shard, seq, heard)
     const why = error?.description ?? 'the answer of NATS cannot be read'
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }

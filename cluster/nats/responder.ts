@@ -4,7 +4,7 @@ import { PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { BusMessage } from '../ports.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 
-export type Answer =
+export type Reply =
   | Readonly<{ from: string; kind: 'answer'; body: unknown }>
   | Readonly<{ from: string; kind: 'end' }>
   | Readonly<{ from: string; kind: 'fail'; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
@@ -12,16 +12,16 @@ export type Answer =
 export class Responder implements ReplyTarget {
   wanted = true
   readonly #id: string
-  readonly #post: (answer: Answer) => void
-  /** A request has one answer, and is done with it. */
+  readonly #post: (response: Reply) => void
+  /** A request has one response, and is done with it. */
   readonly #single: boolean
   readonly #done: () => void
   #ahead = 0
   readonly #rooms: (() => void)[] = []
   readonly #listeners: (() => void)[] = []
 
-  /** @param post throws if an answer can't be sent. */
-  constructor(id: string, single: boolean, post: (answer: Answer) => void, done: () => void) {
+  /** @param post throws if a response can't be sent. */
+  constructor(id: string, single: boolean, post: (response: Reply) => void, done: () => void) {
     this.#id = id
     this.#single = single
     this.#post = post
@@ -61,12 +61,12 @@ export class Responder implements ReplyTarget {
     else notify()
   }
 
-  /** Called when the requester has read this number of answers. */
-  taken(answers: number): void {
-    this.#ahead -= answers
+  /** Called when the requester has read this number of responses. */
+  taken(responses: number): void {
+    this.#ahead -= responses
     if (this.#ahead < windowMessages) for (const resolve of this.#rooms.splice(0)) resolve()
   }
-  /** Ends the answer, because no more is wanted. */
+  /** Ends the response, because no more is wanted. */
   leave(): void {
     if (!this.wanted) return
     this.wanted = false

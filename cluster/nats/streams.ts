@@ -77,7 +77,7 @@ export class Streams {
 
   /**
    * Several nodes may call this at the same time. In a cluster, one server may know the stream before another one does, none answers for it until its leader
-   * is chosen, and the second node that requested it may get no answer. Therefore, this checks repeatedly.
+   * is chosen, and the second node that requested it may get no response. Therefore, this checks repeatedly.
    */
   async #make(name: string, wanted: StreamWanted, bytesWhereRequired: number | undefined, mayBeMade: boolean): Promise<void> {
     const { options, clustered } = this.#link

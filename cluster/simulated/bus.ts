@@ -1,4 +1,4 @@
-// A network between the members of a Bus: delay, loss, duplication, reordering, lost answers and partitions by seed.
+// A network between the members of a Bus: delay, loss, duplication, reordering, lost responses and partitions by seed.
 // Each member has its own Bus object for the shared inner one. Messages that a member sends to itself are never affected.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Rng } from '../../src/base/rng.ts'
@@ -34,7 +34,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
     ...(message.transfer === undefined ? {} : { transfer: message.transfer }),
   })
 
-  /** Answers of `to` on their way back to `from`: late, in order, lost from some point on. A lost answer is never followed by others. */
+  /** Answers of `to` on their way back to `from`: late, in order, lost from some point on. A lost response is never followed by others. */
   const troubled = (from: string, to: string, reply: BusReply): BusReply => {
     if (from === to) return reply
     let broken = false

@@ -6,7 +6,7 @@ import type { Log } from '../ports.ts'
 
 /** Probabilities for each append, and the range of the delay before it. */
 export type LogFaults = {
-  /** The append is stored, but its answer is lost. */
+  /** The append is stored, but its response is lost. */
   lostReply: number
   /** The append is not stored, and the caller cannot know this. */
   lostRequest: number

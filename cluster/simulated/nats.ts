@@ -77,8 +77,8 @@ function made<Name>(streams: Map<Name, Stream>, name: Name): Stream {
   return known
 }
 
-/** How long a client waits for an answer. */
-const answerWaitMs = 2000
+/** How long a client waits for a response. */
+const responseWaitMs = 2000
 
 export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const faults: NatsFaults = { lostRequest: 0, lostReply: 0, delayMs: [0, 0] }
@@ -95,7 +95,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const wake = (): void => {
     for (const { all } of stores) for (const one of all) one.changed()
   }
-  const answers = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
+  const responses = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
 
   const wire = (node: string, open: () => boolean): Wire => {
     const luck = rng.fork()
@@ -105,25 +105,25 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       clock,
       delayMs,
       refuses: () => !open() || (!hasServer(node) && luck.chance(0.5)),
-      hears: (one) => open() && connected(node) && answers(one),
+      hears: (one) => open() && connected(node) && responses(one),
       async request(one, serve) {
         const startMs = clock.monotonicMs()
-        const noAnswer = async (): Promise<null> => {
-          await clock.sleep(startMs + answerWaitMs - clock.monotonicMs())
+        const noResponse = async (): Promise<null> => {
+          await clock.sleep(startMs + responseWaitMs - clock.monotonicMs())
           return null
         }
         // All messages share one connection, so they arrive in the order in which they were sent.
         arrivalMs = Math.max(arrivalMs, startMs + delayMs())
         await clock.sleep(arrivalMs - startMs)
-        if (!open() || !connected(node) || luck.chance(faults.lostRequest)) return noAnswer()
-        if (!answers(one)) {
+        if (!open() || !connected(node) || luck.chance(faults.lostRequest)) return noResponse()
+        if (!responses(one)) {
           // The next leader may have got it from the one that died.
           if (luck.chance(0.2)) serve()
-          return noAnswer()
+          return noResponse()
         }
-        const answer = serve()
+        const response = serve()
         await clock.sleep(delayMs())
-        return !open() || !connected(node) || luck.chance(faults.lostReply) ? noAnswer() : answer
+        return !open() || !connected(node) || luck.chance(faults.lostReply) ? noResponse() : response
       },
     }
   }

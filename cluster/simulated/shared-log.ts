@@ -43,9 +43,9 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
   }
   const request = async <T>(shard: number, what: string, serve: (one: Stream) => T): Promise<T> => {
     const one = stream(shard)
-    const answer = await wire.request(one, () => ({ value: serve(one) }))
-    if (answer === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no answer`, { shard })
-    return answer.value
+    const response = await wire.request(one, () => ({ value: serve(one) }))
+    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no answer`, { shard })
+    return response.value
   }
   const refresh = async (shard: number): Promise<{ first: number; end: number }> =>
     ends.refreshed(shard, await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
@@ -95,7 +95,7 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
         if (!one.isMissing) one.begin(Math.min(before, one.last + 1))
         return one.first
       })
-      // If there was no answer, the next trim replaces this one.
+      // If there was no response, the next trim replaces this one.
       if (first !== null) ends.trimmed(shard, first)
     },
     async close() {

@@ -14,9 +14,9 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
     return record === undefined ? null : { value: record.bytes.slice(), version: record.offset }
   }
   const request = async <T>(what: string, serve: () => T): Promise<T> => {
-    const answer = wire.refuses() ? null : await wire.request(stream, () => ({ value: serve() }))
-    if (answer === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no answer`)
-    return answer.value
+    const response = wire.refuses() ? null : await wire.request(stream, () => ({ value: serve() }))
+    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no answer`)
+    return response.value
   }
   return {
     read: () => request('read', newest),

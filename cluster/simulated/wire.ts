@@ -1,10 +1,10 @@
-/** Simulates the transport of requests to a stream, and of answers. */
+/** Simulates the transport of requests to a stream, and of responses. */
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Stream } from './stream.ts'
 
 export interface Wire {
   readonly clock: Clock
-  /** Null if no answer arrived in time. `serve` may have run nevertheless. */
+  /** Null if no response arrived in time. `serve` may have run nevertheless. */
   request<T>(stream: Stream, serve: () => T): Promise<T | null>
   /** Whether the client knows that it is disconnected, so that it does not even try. */
   refuses(): boolean

@@ -1,8 +1,8 @@
 // Requests and commands to nodes over the Bus. Samples, records and parts of queries use other connections.
 //
-//   subject   node.‹node name›.‹channel›          body   the channel's request; the reply contains its answer
+//   subject   node.‹node name›.‹channel›          body   the channel's request; the reply contains its response
 //
-// Requests and answers are plain data. Channels that assign work to a node use types of the parts that do this work, and are defined next to them.
+// Requests and responses are plain data. Channels that assign work to a node use types of the parts that do this work, and are defined next to them.
 import type {
   ActiveTarget,
   AlertmanagerUrls,
@@ -12,14 +12,14 @@ import type {
   RuleGroupStatus,
   TargetMetadata,
 } from './status.ts'
-import type { ReplicaStatus } from '../http/cluster-answers.ts'
-import type { HistoryWork } from '../http/history-answers.ts'
+import type { ReplicaStatus } from '../http/cluster-responses.ts'
+import type { HistoryWork } from '../http/history-responses.ts'
 import type { Labels } from '../../src/model/labels.ts'
 
 /** A request of type Q that is answered by an A. */
 export interface Channel<Q, A> {
   readonly name: string
-  /** How long an answer may take. */
+  /** How long a response may take. */
   readonly deadlineMs: number
   /** Always undefined: it only carries the types. */
   readonly shape?: (request: Q) => A

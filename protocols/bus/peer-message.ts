@@ -1,5 +1,5 @@
 // Requests between the nodes of a hive over HTTP, for data that is large or needed while NATS is down: parts of queries, and files of shards that
-// are copied. Requests and answers are msgpack, columns in binary.
+// are copied. Requests and responses are msgpack, columns in binary.
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 
@@ -48,19 +48,19 @@ export type PeerView = Readonly<{
   isCutOff: boolean
   /** By shard of the request: last offset that some query may have seen already. */
   ends: readonly number[]
-  /** For each shard: the last record of the node's own replica, and the first offset of its log; null if it has no replica. Missing in answers of older versions. */
+  /** For each shard: the last record of the node's own replica, and the first offset of its log; null if it has no replica. Missing in responses of older versions. */
   places?: readonly (Readonly<{ log: number; offset: number }> | null)[]
   /** By shard: the last record of this node that a replica is known to have applied; 0: none. */
   applied?: readonly number[]
-  /** For each shard: whether the servers have just confirmed the end of its log. Missing in answers of older versions. */
+  /** For each shard: whether the servers have just confirmed the end of its log. Missing in responses of older versions. */
   isSure?: readonly boolean[]
-  /** For each shard: whether the servers have lost its log, and this node finds out where it continues. Missing in answers of older versions. */
+  /** For each shard: whether the servers have lost its log, and this node finds out where it continues. Missing in responses of older versions. */
   isLost?: readonly boolean[]
-  /** For each shard: whether the node has crashed and not reached the servers since, so that it may not know of its last records. Missing in answers of older versions. */
+  /** For each shard: whether the node has crashed and not reached the servers since, so that it may not know of its last records. Missing in responses of older versions. */
   isForgotten?: readonly boolean[]
-  /** For each shard: the wall time until which the node's replica has all records; 0 if unknown. Missing in answers of older versions. */
+  /** For each shard: the wall time until which the node's replica has all records; 0 if unknown. Missing in responses of older versions. */
   completeMs?: readonly number[]
-  /** The newest record that the node spools for each shard, where replicas have yet to apply it. Missing in answers of older versions. */
+  /** The newest record that the node spools for each shard, where replicas have yet to apply it. Missing in responses of older versions. */
   kept?: readonly SpooledId[]
   /** When the servers last answered this node, which older versions take for `completeMs`. */
   heardMs?: number
@@ -74,7 +74,7 @@ export type PeerView = Readonly<{
 export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: number }>
 
 /**
- * Has spooled records shown to queries. A replica takes none if it lacks one of the records that `after` names; the answer lists these shards.
+ * Has spooled records shown to queries. A replica takes none if it lacks one of the records that `after` names; the response lists these shards.
  * Older versions send no `after`, and answer null.
  */
 export type HintRequest = Readonly<{

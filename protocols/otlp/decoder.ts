@@ -28,7 +28,7 @@ export type OtlpOptions = OtlpTranslation &
   Readonly<{
     /** Samples of target_info are half of this apart. */
     lookbackMs: number
-    /** How deltas are handled; `refuse` reports them in the answer. */
+    /** How deltas are handled; `refuse` reports them in the response. */
     deltas: 'refuse' | 'add up' | 'keep'
     typeAndUnitLabels: boolean
     startZeros: boolean

@@ -1,4 +1,4 @@
-// Receives metrics over OTLP: takes a body and returns an outcome. The valid part of a request is written, and the answer describes the rest.
+// Receives metrics over OTLP: takes a body and returns an outcome. The valid part of a request is written, and the response describes the rest.
 //
 //   JSON ─▶ protobuf ──decoder, in slices──▶ columns ──Appender──▶ log
 import { limits } from '../../src/base/limits.ts'
@@ -8,7 +8,7 @@ import type { MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 import { takeSlice, type SliceClock } from '../../src/base/slices.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
-import { otlpTypes, type OtlpOutcome } from './answer.ts'
+import { otlpTypes, type OtlpOutcome } from './response.ts'
 import { OtlpDecoder, type OtlpOptions } from './decoder.ts'
 import { protobufOfJson } from './json.ts'
 

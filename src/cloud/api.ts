@@ -6,7 +6,7 @@ import { limits } from '../base/limits.ts'
 import { retryAfterMs } from '../base/retry-after.ts'
 import { parseJsonText } from '../base/text-file.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { HttpAnswer, HttpClient, HttpRequest } from '../ports/http.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../ports/http.ts'
 import { shownUrl } from '../ports/http-request.ts'
 import { pause } from '../ports/pause.ts'
 
@@ -33,22 +33,22 @@ export class Api {
   }
 
   /** For every status except 2xx, throws DISCOVERY with the server's message and the status as `detail.status`. */
-  async request(url: string, more: More = {}): Promise<HttpAnswer> {
+  async request(url: string, more: More = {}): Promise<HttpResponse> {
     for (let retries = 0; ; retries++) {
-      const answer = await this.#send(url, more)
-      const { status } = answer
-      if (status >= 200 && status <= 299) return answer
-      const waitMs = retries === retriesMax ? null : askedWaitMs(answer, retries, this.#clock.nowMs())
+      const response = await this.#send(url, more)
+      const { status } = response
+      if (status >= 200 && status <= 299) return response
+      const waitMs = retries === retriesMax ? null : askedWaitMs(response, retries, this.#clock.nowMs())
       // a longer wait would last beyond the next refresh
       if (waitMs === null || waitMs > this.#timeoutMs) {
-        const said = new TextDecoder().decode(answer.body.subarray(0, 500)).trim()
+        const said = new TextDecoder().decode(response.body.subarray(0, 500)).trim()
         throw new PromhiveError('DISCOVERY', `${shownUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, { status })
       }
       await pause(this.#clock, waitMs, this.#signal)
     }
   }
 
-  #send(url: string, more: More): Promise<HttpAnswer> {
+  #send(url: string, more: More): Promise<HttpResponse> {
     return this.#client.request({
       method: 'GET',
       url,
@@ -62,13 +62,13 @@ export class Api {
 
   /** Returns the answer as JSON without checking that it is a T: the caller must handle missing fields. */
   async json<T>(url: string, more: More = {}): Promise<T> {
-    const answer = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
-    return parseJson<T>(answer.body, shownUrl(url))
+    const response = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
+    return parseJson<T>(response.body, shownUrl(url))
   }
 }
 
 /** The wait before the request is repeated; null if it must not be repeated. Some services of Azure give the wait in milliseconds. */
-function askedWaitMs({ status, headers }: HttpAnswer, retries: number, nowMs: number): number | null {
+function askedWaitMs({ status, headers }: HttpResponse, retries: number, nowMs: number): number | null {
   if (status !== 429 && status !== 503) return null
   const waitMs =
     Number(headers['retry-after-ms'] ?? headers['x-ms-retry-after-ms'] ?? 0) || retryAfterMs(headers['retry-after'] ?? '', nowMs)
@@ -121,10 +121,10 @@ export async function allPages<T>(
 }
 
 /** Returns the list with this name. Throws DISCOVERY if the answer lacks it, because the answer may come from another program. */
-export function listIn<T>(answer: unknown, name: string): readonly T[] {
-  const list = (answer as Readonly<Record<string, readonly T[] | null>> | null)?.[name]
+export function listIn<T>(response: unknown, name: string): readonly T[] {
+  const list = (response as Readonly<Record<string, readonly T[] | null>> | null)?.[name]
   if (list === undefined)
-    throw new PromhiveError('DISCOVERY', `the answer has no "${name}": ${String(JSON.stringify(answer)).slice(0, 100)}`)
+    throw new PromhiveError('DISCOVERY', `the answer has no "${name}": ${String(JSON.stringify(response)).slice(0, 100)}`)
   return listOf(list)
 }
 

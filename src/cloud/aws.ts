@@ -162,7 +162,7 @@ export class AwsAccount {
     const external: [string, string][] = externalId === '' ? [] : [['ExternalId', externalId]]
     const body = new URLSearchParams([...Object.entries(form), ...external, ...tagged]).toString()
     await this.region(api)
-    const answer = await this.#send(
+    const response = await this.#send(
       api,
       {
         service: 'sts',
@@ -172,7 +172,7 @@ export class AwsAccount {
       },
       own,
     )
-    return sessionOf(readXml(answer, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
+    return sessionOf(readXml(response, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
   }
 
   async #webIdentity(api: Api, role: string, tokenFile: string): Promise<Session> {
@@ -180,8 +180,8 @@ export class AwsAccount {
     const form = { Action: 'AssumeRoleWithWebIdentity', Version: '2011-06-15', RoleArn: role, RoleSessionName: this.#sessionName() }
     const body = new TextEncoder().encode(new URLSearchParams({ ...form, WebIdentityToken }).toString())
     await this.region(api)
-    const answer = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, { method: 'POST', headers: formHeaders, body })
-    return sessionOf(readXml(answer.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'))
+    const response = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, { method: 'POST', headers: formHeaders, body })
+    return sessionOf(readXml(response.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'))
   }
 
   /** Returns null outside containers with a role. */
@@ -206,8 +206,8 @@ export class AwsAccount {
     const timeoutMs = metadataTimeoutMs
     const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': '300' }
     const token = new TextDecoder().decode((await api.request(`${instanceMetadata}/api/token`, { method: 'PUT', headers, timeoutMs })).body)
-    const answer = await api.request(`${instanceMetadata}/${path}`, { headers: { 'x-aws-ec2-metadata-token': token }, timeoutMs })
-    return new TextDecoder().decode(answer.body)
+    const response = await api.request(`${instanceMetadata}/${path}`, { headers: { 'x-aws-ec2-metadata-token': token }, timeoutMs })
+    return new TextDecoder().decode(response.body)
   }
 
   /** The keys of a profile in both files; '' for the profile that the environment names, or `default`. */

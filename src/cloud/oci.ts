@@ -65,8 +65,8 @@ export class OciLogin {
   async get<T>(api: Api, url: string): Promise<Readonly<{ value: T; next: string }>> {
     try {
       const signed = await this.headers(api, 'GET', url)
-      const answer = await patiently(this.#ports.clock, () => api.request(url, { headers: { accept: 'application/json', ...signed } }))
-      return { value: parseJsonText(new TextDecoder().decode(answer.body)) as T, next: answer.headers['opc-next-page'] ?? '' }
+      const response = await patiently(this.#ports.clock, () => api.request(url, { headers: { accept: 'application/json', ...signed } }))
+      return { value: parseJsonText(new TextDecoder().decode(response.body)) as T, next: response.headers['opc-next-page'] ?? '' }
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 401) this.forget()
       throw thrown
@@ -105,8 +105,8 @@ export class OciLogin {
     const { clock, environment, keys } = this.#ports
     const base = environment['OCI_METADATA_BASE_URL'] || metadata
     const read = async (path: string): Promise<string> => {
-      const answer = await api.request(base + path, { headers: { authorization: 'Bearer Oracle' }, timeoutMs: metadataTimeoutMs })
-      return new TextDecoder().decode(answer.body)
+      const response = await api.request(base + path, { headers: { authorization: 'Bearer Oracle' }, timeoutMs: metadataTimeoutMs })
+      return new TextDecoder().decode(response.body)
     }
     const [region, certificate, privateKey, intermediate] = [
       (await read('/instance/region')).trim(),

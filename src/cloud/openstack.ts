@@ -59,15 +59,15 @@ export function openstackLogin(
   return async (api, isRefused = false) => {
     if (isRefused || session === null || clock.nowMs() >= session.untilMs) {
       const headers = { 'content-type': 'application/json', accept: 'application/json' }
-      const answer = await api.request(`${endpoint}/auth/tokens`, {
+      const response = await api.request(`${endpoint}/auth/tokens`, {
         method: 'POST',
         headers,
         body: new TextEncoder().encode(JSON.stringify(body)),
       })
-      const { token } = JSON.parse(new TextDecoder().decode(answer.body)) as Access
+      const { token } = JSON.parse(new TextDecoder().decode(response.body)) as Access
       const untilMs = Date.parse(token?.expires_at ?? '') - earlyMs
       session = {
-        token: answer.headers['x-subject-token'] ?? '',
+        token: response.headers['x-subject-token'] ?? '',
         catalog: listOf(token?.catalog),
         untilMs: Number.isNaN(untilMs) ? 0 : untilMs,
       }

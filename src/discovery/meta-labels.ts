@@ -53,9 +53,9 @@ export function readNames(names: string): readonly Field[] {
  * Labels for fields of an answer, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of the field `vmState`. A dot leads
  * into a nested object, a colon precedes a label name that can't be derived, and an equals sign the value for a missing field.
  */
-export function fieldsOf(answer: object, names: string, start = ''): Meta {
+export function fieldsOf(response: object, names: string, start = ''): Meta {
   const valueAt = (path: readonly string[]): unknown =>
-    path.reduce<unknown>((value, key) => (value as Readonly<Record<string, unknown>> | null | undefined)?.[key], answer)
+    path.reduce<unknown>((value, key) => (value as Readonly<Record<string, unknown>> | null | undefined)?.[key], response)
   return Object.fromEntries(readNames(names).map(({ path, label, missing }) => [start + label, (valueAt(path) ?? missing) as Meta[string]]))
 }
 

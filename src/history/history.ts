@@ -1,5 +1,5 @@
 // The history of a server in its bucket: keeps the list of blocks up to date, and reads series for queries.
-import type { HistoryOverview } from '../../protocols/http/history-answers.ts'
+import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import { Cancel, type Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -19,11 +19,11 @@ import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
 import { mergeWindow, type HiveWindow } from './window.ts'
 import {
-  type HistoryAnswer,
+  type HistoryResponse,
   type HistoryIdentity,
   type HistoryRequest,
   HistoryReader,
-  type LabelAnswer,
+  type LabelResponse,
   type LabelRequest,
   type MissingPart,
 } from './reader.ts'
@@ -183,7 +183,7 @@ export class History {
   }
 
   /** The answer names the samples that cannot be read. Throws as HistoryReader does. */
-  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryAnswer> {
+  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryResponse> {
     const why = await this.#firstList()
     if (why !== null) {
       const { ownUntilMs, selectors } = question
@@ -193,14 +193,17 @@ export class History {
         coarseUntilMs: selectors.map(() => -Infinity),
       }
     }
-    const answer = this.#withUnlisted(question, await this.#inTime(question.timeoutMs, signal, (late) => this.#reader.read(question, late)))
+    const response = this.#withUnlisted(
+      question,
+      await this.#inTime(question.timeoutMs, signal, (late) => this.#reader.read(question, late)),
+    )
     // a compactor may have removed blocks since the last list, and the blocks that replace them are in a new one
-    if (!answer.missing.some((parts) => parts.some(({ isGone }) => isGone))) return answer
+    if (!response.missing.some((parts) => parts.some(({ isGone }) => isGone))) return response
     await this.list().catch(() => {})
     return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.read(question, late))
   }
 
-  async labelTexts(question: LabelRequest, signal: Cancellation): Promise<LabelAnswer> {
+  async labelTexts(question: LabelRequest, signal: Cancellation): Promise<LabelResponse> {
     const why = await this.#firstList()
     if (why !== null) return { texts: [], missing: allOf(question, question.ownUntilMs, why) }
     return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.labelTexts(question, late))
@@ -285,12 +288,12 @@ export class History {
   }
 
   /** Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them: then they are missing from the answer. */
-  #withUnlisted({ selectors, ownUntilMs }: HistoryRequest, answer: HistoryAnswer): HistoryAnswer {
-    if (this.#options.node === undefined || !this.#isOutdated) return answer
+  #withUnlisted({ selectors, ownUntilMs }: HistoryRequest, response: HistoryResponse): HistoryResponse {
+    if (this.#options.node === undefined || !this.#isOutdated) return response
     const listedUntilMs = this.#reader.endMs(true)
     const why = this.#bucket.trouble ?? `${this.#bucket.name} has not been listed for some minutes`
     const unlisted = selectors.map(({ startMs, endMs }) => allOf({ startMs: Math.max(startMs, listedUntilMs), endMs }, ownUntilMs, why))
-    return { ...answer, missing: answer.missing.map((parts, i) => [...parts, ...unlisted[i]!]) }
+    return { ...response, missing: response.missing.map((parts, i) => [...parts, ...unlisted[i]!]) }
   }
 
   /** Stops reading after `timeoutMs`; samples that a slow bucket has not delivered by then are missing. Throws QUERY_CANCELED if the query was canceled. */
@@ -300,9 +303,9 @@ export class History {
     const timer = this.#deps.clock.after(timeoutMs, end)
     signal.addEventListener('abort', end, { once: true })
     try {
-      const answer = await read(late)
+      const response = await read(late)
       if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
-      return answer
+      return response
     } finally {
       timer.cancel()
       signal.removeEventListener('abort', end)

@@ -41,7 +41,7 @@ export type HistoryRequest = Readonly<{
 /** `isGone`: the block is no longer in the bucket. */
 export type MissingPart = TimeRange & Readonly<{ why: string; isGone?: boolean }>
 /** Each list has one entry for each selector. */
-export type HistoryAnswer = Readonly<{
+export type HistoryResponse = Readonly<{
   series: readonly (readonly HistorySeries[])[]
   missing: readonly (readonly MissingPart[])[]
   /** Time up to which this server's samples are downsampled. Samples of that time from its own storage must be left out, or they count twice. −∞: none are. */
@@ -51,7 +51,7 @@ export type HistoryAnswer = Readonly<{
 /** `name` null: the names themselves. `matchers` []: of all series. */
 export type LabelRequest = TimeRange &
   Readonly<{ name: string | null; matchers: readonly (readonly Matcher[])[]; ownUntilMs: number; timeoutMs: number }>
-export type LabelAnswer = Readonly<{ texts: readonly string[]; missing: readonly MissingPart[] }>
+export type LabelResponse = Readonly<{ texts: readonly string[]; missing: readonly MissingPart[] }>
 
 export type HistoryIdentity = Readonly<{
   /** This server's external labels. Its own history is shown without them, so that old and new samples are one series. */
@@ -125,7 +125,7 @@ export class HistoryReader {
   }
 
   /** Samples that cannot be read are listed in `missing`. @throws QUERY_LIMIT, and BAD_REQUEST for a bad pattern. */
-  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryAnswer> {
+  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryResponse> {
     const { selectors, samplesMax, labelsOnly = false } = question
     const gathered = selectors.map(() => new GatheredSeries())
     const check = (): void => {
@@ -158,7 +158,7 @@ export class HistoryReader {
   }
 
   /** Label names, or the values of one: in the range, of all series, or only of series that match any of the selectors. */
-  async labelTexts({ name, matchers, startMs, endMs, ownUntilMs }: LabelRequest, signal: Cancellation): Promise<LabelAnswer> {
+  async labelTexts({ name, matchers, startMs, endMs, ownUntilMs }: LabelRequest, signal: Cancellation): Promise<LabelResponse> {
     const texts = new Set<string>()
     const missing: MissingPart[] = []
     const range = { startMs, endMs, lookedAt: null, resolutionMaxMs: Infinity, aggregate: 'average' } as const

@@ -16,7 +16,7 @@ import {
 const asked = 'promhive:metrics-asked'
 const answered = 'promhive:metrics-answered'
 type Message = { type?: string; id?: number; metrics?: MetricObject[][]; error?: string }
-const answerMs = 5_000
+const responseMs = 5_000
 
 const adders: Readonly<Record<Exclude<Aggregator, 'omit'>, (values: number[]) => number>> = {
   sum: (values) => values.reduce((a, b) => a + b, 0),
@@ -65,7 +65,7 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
     let timer: NodeJS.Timeout | undefined
     try {
       await new Promise<void>((resolve, reject) => {
-        timer = setTimeout(() => reject(new Error('Operation timed out.')), answerMs)
+        timer = setTimeout(() => reject(new Error('Operation timed out.')), responseMs)
         let left = workers.length
         waiting.set(id, ({ metrics = [], error }) => {
           if (error !== undefined) reject(new Error(error))

@@ -68,7 +68,7 @@ export class Bindings {
     const { version, plural } = resourcePaths[kind]
     const status = { bindings: binding === null ? [] : [this.#bindingOf(binding)] }
     try {
-      const answer = await client.request({
+      const response = await client.request({
         method: 'PATCH',
         url: `${server}/apis/${version}/namespaces/${encodeURIComponent(namespace)}/${plural}/${encodeURIComponent(name)}/status?fieldManager=promhive&force=true`,
         headers: { 'content-type': 'application/apply-patch+yaml', 'user-agent': userAgent },
@@ -77,8 +77,8 @@ export class Bindings {
         bodyBytesMax: 0,
       })
       // 404: the resource is gone, or its definition has no such status yet
-      if (answer.status >= 300 && answer.status !== 404)
-        throw new Error(`server answered ${answer.status}: ${new TextDecoder().decode(answer.body).slice(0, 200)}`)
+      if (response.status >= 300 && response.status !== 404)
+        throw new Error(`server answered ${response.status}: ${new TextDecoder().decode(response.body).slice(0, 200)}`)
     } catch (thrown) {
       // logged once for each kind, because usually a right is missing for the whole kind
       if (this.#reported.has(kind)) return

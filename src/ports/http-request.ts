@@ -65,13 +65,13 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
     const { method, url } = hop
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       throw requestError(method, url.href, `unsupported protocol scheme "${url.protocol.slice(0, -1)}"`)
-    const answer = await once(hop)
-    const location = answer.headers['location']
-    if (!redirects || location === undefined || !redirectStatuses.has(answer.status)) return answer
+    const response = await once(hop)
+    const location = response.headers['location']
+    if (!redirects || location === undefined || !redirectStatuses.has(response.status)) return response
     if (count === redirectsMax) throw requestError(method, url.href, `stopped after ${redirectsMax} redirects`)
     const next = parseHttpUrl(location, url)
     if (next === null) throw requestError(method, url.href, `failed to parse Location header "${location}"`)
-    const repeat = answer.status >= 307 || method === 'GET'
+    const repeat = response.status >= 307 || method === 'GET'
     hop = {
       method: repeat ? method : 'GET',
       url: next,

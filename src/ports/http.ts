@@ -20,7 +20,7 @@ export interface HttpClient {
    * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body larger than bodyBytesMax), CONFIG_INVALID (unreadable credential file).
    * If an answer had begun, `detail.status` is its status.
    */
-  request(request: HttpRequest): Promise<HttpAnswer>
+  request(request: HttpRequest): Promise<HttpResponse>
   close(): Promise<void>
 }
 
@@ -50,7 +50,7 @@ export type HttpRequest = Readonly<{
   unixSocket?: string | undefined
 }>
 
-export type HttpAnswer = Readonly<{
+export type HttpResponse = Readonly<{
   status: number
   /** Names in lower case. If a header is repeated, the first value, as in Go's `Header.Get`. */
   headers: Readonly<Record<string, string>>

@@ -20,8 +20,8 @@ export type BudgetOptions = Readonly<{
 const workBetweenPolls = 1 << 17
 
 /** Size of an answer: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a few thousand series. */
-const answerBytesPerSample = 40
-const answerBytesMin = 16 << 20
+const responseBytesPerSample = 40
+const responseBytesMin = 16 << 20
 
 /**
  * Counts the samples and the work of one query in one thread. Throws PromhiveError QUERY_LIMIT, QUERY_CANCELED or QUERY_TIMEOUT with Prometheus' texts.
@@ -59,7 +59,7 @@ export class Budget {
   }
   /** Checks the size of an answer, which must not be larger than --query.max-samples long numbers. */
   answerBytes(count: number): void {
-    if (count > Math.max(this.#options.samplesMax * answerBytesPerSample, answerBytesMin)) throw tooManySamples()
+    if (count > Math.max(this.#options.samplesMax * responseBytesPerSample, responseBytesMin)) throw tooManySamples()
   }
   /** Records the largest number of samples that other threads held together, in addition to those held here. */
   notePeak(samples: number): void {

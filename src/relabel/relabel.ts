@@ -240,12 +240,12 @@ const rememberedMax = 4096
 const rememberedLengthMax = 1024
 
 /** Remembers results, because texts repeat: the series of a target share most of their labels. Forgets everything when there are too many. */
-function remember<T>(answer: (text: string) => T): (text: string) => T {
+function remember<T>(respond: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>()
   return (text) => {
     const before = known.get(text)
     if (before !== undefined) return before
-    const made = answer(text)
+    const made = respond(text)
     if (text.length > rememberedLengthMax) return made
     if (known.size >= rememberedMax) known.clear()
     known.set(text, made)

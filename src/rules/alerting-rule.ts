@@ -288,13 +288,13 @@ export class AlertingRule {
     const { template } = text
     const now = expandNow(template, { env, data, monotonicMs })
     if (now !== null) return this.#finish(inTemplate(template.name, now), evaluation)
-    const answer = async (expr: string): Promise<unknown> => {
+    const respond = async (expr: string): Promise<unknown> => {
       const { labels, values, histograms, lacks } = await evaluation.query(expr, evaluation.timeMs, evaluation.signal)
       // a text has no place for a warning, so an incomplete answer is an error
       if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
       return templateSamples(labels, values, histograms)
     }
-    return expand(template, { env, data, monotonicMs, answer }).then((result) =>
+    return expand(template, { env, data, monotonicMs, answer: respond }).then((result) =>
       this.#finish(inTemplate(template.name, result), evaluation),
     )
   }

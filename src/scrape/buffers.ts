@@ -1,4 +1,4 @@
-// The memory that a scrape needs from reading the answer to the append: columns for the samples, and room to compare lines. A scrape usually returns it before another one needs it,
+// The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare lines. A scrape usually returns it before another one needs it,
 // so all targets share one set. A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
 import { Serial } from '../base/serial.ts'
 import { LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
@@ -10,7 +10,7 @@ const keptMax = 2
 /** Larger buffers are not kept, because most targets do not need them. */
 const keptBytesMax = 16 << 20
 
-/** Memory for comparing the lines of an answer with those of the previous one. */
+/** Memory for comparing the lines of a response with those of the previous one. */
 export class LayoutScratch {
   /** Seed for hashes of lines. Targets do not know it, so they cannot cause collisions on purpose. */
   readonly hashSeed: number

@@ -4,7 +4,7 @@
 //          └──no──▶ read the line in full, look a few entries ahead, then in an index of    (#changed: from the first difference to the end,
 //                   all prefixes; unknown series get their labels and a handle               and a new layout is made)
 //
-// Nothing outside changes until the whole answer has proved valid. A failed scrape releases the series that it opened, and leaves the layout as it was.
+// Nothing outside changes until the whole response has proved valid. A failed scrape releases the series that it opened, and leaves the layout as it was.
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'

@@ -1,4 +1,4 @@
-// The layout of a target's last answer, in as little memory as possible: for each entry (line) the name and labels as bytes, without what the previous entry also has, and its series.
+// The layout of a target's last response, in as little memory as possible: for each entry (line) the name and labels as bytes, without what the previous entry also has, and its series.
 //
 //   entry k   │ shared[k] │ bytes taken over from the start of entry k − 1's prefix
 //             │ suffixes[ends[k − 1], ends[k]) │ the other bytes of its prefix

@@ -28,7 +28,7 @@ export type ScrapeOptions = Readonly<{
   enableCompression: boolean
   /** Sorted by preference; never empty, without duplicates. Defaults: defaultScrapeProtocols / protoFirstScrapeProtocols. */
   scrapeProtocols: readonly ScrapeProtocol[]
-  /** The protocol for answers without a usable Content-Type. '' = none: such answers fail. */
+  /** The protocol for responses without a usable Content-Type. '' = none: such answers fail. */
   fallbackScrapeProtocol: ScrapeProtocol | ''
   honorLabels: boolean
   honorTimestamps: boolean

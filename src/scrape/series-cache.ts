@@ -8,7 +8,7 @@ import type { ScrapeBuffers } from './buffers.ts'
 
 export interface SeriesCache {
   /**
-   * Fills the batch with the samples of an answer, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape must fail. Then, and also if the steps are
+   * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape must fail. Then, and also if the steps are
    * not continued, the batch is empty and the cache unchanged. `counts` is filled in any case.
    */
   ingest(body: Uint8Array, format: ExpositionFormat, buffers: ScrapeBuffers, nowMs: number, counts: ScrapeCounts): Steps
@@ -31,7 +31,7 @@ export type MetadataSize = Readonly<{ entries: number; bytes: number }>
 export const noMetadata: MetadataSize = { entries: 0, bytes: 0 }
 
 export type ScrapeCounts = {
-  /** Lines with samples in the answer. */
+  /** Lines with samples in the response. */
   scraped: number
   /** Samples that are left after metric relabelling. */
   kept: number

@@ -1,4 +1,4 @@
-// Scrapes one target: fetches, reads the answer, adds report series and appends. It also keeps what the API shows of the target. The target's actor decides when.
+// Scrapes one target: fetches, reads the response, adds report series and appends. It also keeps what the API shows of the target. The target's actor decides when.
 //
 //   fetch ──▶ ingest into the shared batch ──▶ staleness markers, report series ──▶ append
 //     └─ failed ──▶ staleness markers for everything, `up` 0
@@ -14,7 +14,7 @@ import { noteWork } from '../base/work.ts'
 import type { AppendResult, Appender } from '../model/appender.ts'
 import type { BodyBuffer, BodyMemory } from '../ports/body-buffer.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { HttpAnswer, HttpClient } from '../ports/http.ts'
+import type { HttpResponse, HttpClient } from '../ports/http.ts'
 import { compileMetadataRelabel, compileRelabel, type MetadataRelabeling, type Relabeling } from '../relabel/relabel.ts'
 import { acceptHeader, formatOf, type ExpositionFormat } from '../../protocols/exposition/formats.ts'
 import { appendSteps, sumResults } from './append-steps.ts'
@@ -43,7 +43,7 @@ export type ScrapeSupplies = Readonly<{
   metrics: ScrapeMetrics
   features: ScrapeFeatures
   buffers: BufferPool
-  /** Memory for answers. It is released when the answer has been parsed. */
+  /** Memory for responses. It is released when the response has been parsed. */
   bodies: BodyMemory
   userAgent: string
 }>
@@ -74,8 +74,8 @@ export function jobSupplies(options: ScrapeOptions, client: HttpClient, failureL
   }
 }
 
-/** The result of a request: an answer or an error. */
-type Fetched = Readonly<{ slotMs: number; startMs: number; answer: HttpAnswer | null; fetchError: string; bodyBytes: number }>
+/** The result of a request: a response or an error. */
+type Fetched = Readonly<{ slotMs: number; startMs: number; response: HttpResponse | null; fetchError: string; bodyBytes: number }>
 
 type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
 
@@ -93,7 +93,7 @@ export class TargetScrape {
   /** Caches that were replaced. Their series end with the next scrape, unless that has them too. */
   #retiring: SeriesCache[] = []
   readonly #reports: ReportSeries
-  /** The format that the last answer's Content-Type stood for. */
+  /** The format that the last response's Content-Type stood for. */
   #format: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
   /** If not '', every scrape fails with this text: the job has more targets than its limit. */
   #forcedError = ''
@@ -136,7 +136,7 @@ export class TargetScrape {
     this.#target = target
     this.#headers = requestHeaders(job.options, target, this.#supplies)
     if (!job.options.extraScrapeMetrics) this.#reports.releaseExtra()
-    // An answer that is being read is finished with the rules that were valid when it began
+    // A response that is being read is finished with the rules that were valid when it began
     if (this.#slow === null) this.#followRules()
   }
 
@@ -167,13 +167,13 @@ export class TargetScrape {
     const sampleMs = this.#sampleTime(slotMs)
     this.#observeInterval(startMs)
     const into = bodies.buffer()
-    let answer: HttpAnswer | null = null
+    let response: HttpResponse | null = null
     let error = this.#forcedError
     let bodyBytes = 0
     if (error === '') {
       try {
-        answer = await this.#request(into, signal)
-        bodyBytes = answer.body.length
+        response = await this.#request(into, signal)
+        bodyBytes = response.body.length
       } catch (thrown) {
         into.free()
         if (signal?.aborted === true || this.#released)
@@ -196,7 +196,7 @@ export class TargetScrape {
     try {
       if (!this.#released) {
         noteWork('scrape', this.#target.url)
-        const steps = this.#store({ slotMs: sampleMs, startMs, answer, fetchError: error, bodyBytes }, taken)
+        const steps = this.#store({ slotMs: sampleMs, startMs, response, fetchError: error, bodyBytes }, taken)
         const result = takeSlice(steps, clock) ?? (await this.#storeSlowly(steps))
         if (result !== null) error = result.value
       }
@@ -273,9 +273,9 @@ export class TargetScrape {
     this.#reports.release()
   }
 
-  async #request(into: BodyBuffer, signal: Cancellation | undefined): Promise<HttpAnswer> {
+  async #request(into: BodyBuffer, signal: Cancellation | undefined): Promise<HttpResponse> {
     const { client, options } = this.#job
-    const answer = await client.request({
+    const response = await client.request({
       method: 'GET',
       url: this.#target.url,
       headers: this.#headers,
@@ -286,9 +286,9 @@ export class TargetScrape {
       signal,
       unixSocket: this.#target.unixSocket === '' ? undefined : this.#target.unixSocket,
     })
-    if (answer.status !== 200)
-      throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(answer.status)}`, { status: answer.status })
-    return answer
+    if (response.status !== 200)
+      throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(response.status)}`, { status: response.status })
+    return response
   }
 
   #fetchError(thrown: unknown): string {
@@ -299,7 +299,7 @@ export class TargetScrape {
     return `Get "${this.#target.url}": ${isCode(thrown, 'QUERY_TIMEOUT') ? 'context deadline exceeded' : message}`
   }
 
-  /** The format of an answer. A target has the same Content-Type in every scrape, so the last one is remembered. */
+  /** The format of a response. A target has the same Content-Type in every scrape, so the last one is remembered. */
   #formatOf(contentType: string): ExpositionFormat {
     const fallback = this.#job.options.fallbackScrapeProtocol
     if (contentType !== this.#format?.contentType || fallback !== this.#format.fallback)
@@ -307,11 +307,11 @@ export class TargetScrape {
     return this.#format.format
   }
 
-  /** Handles an answer, up to the append. @returns why the scrape failed, or ''. */
-  *#store({ slotMs, startMs, answer, fetchError, bodyBytes }: Fetched, buffers: ScrapeBuffers): Steps<string> {
+  /** Handles a response, up to the append. @returns why the scrape failed, or ''. */
+  *#store({ slotMs, startMs, response, fetchError, bodyBytes }: Fetched, buffers: ScrapeBuffers): Steps<string> {
     const { batch } = buffers
     try {
-      const error = yield* this.#ingest(slotMs, answer, fetchError, buffers)
+      const error = yield* this.#ingest(slotMs, response, fetchError, buffers)
       const durationMs = this.#supplies.clock.monotonicMs() - startMs
       this.health = error === '' ? 'up' : 'down'
       this.lastError = error
@@ -327,23 +327,23 @@ export class TargetScrape {
     }
   }
 
-  /** Fills the batch from the answer. @returns why the scrape failed, or ''. */
-  *#ingest(slotMs: number, answer: HttpAnswer | null, fetchError: string, buffers: ScrapeBuffers): Steps<string> {
+  /** Fills the batch from the response. @returns why the scrape failed, or ''. */
+  *#ingest(slotMs: number, response: HttpResponse | null, fetchError: string, buffers: ScrapeBuffers): Steps<string> {
     const { clock, metrics } = this.#supplies
     const { batch, starts } = buffers
     const counts = this.#counts
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
     batch.begin(slotMs)
     starts.begin(slotMs)
-    if (answer === null || answer.body.length === 0) {
+    if (response === null || response.body.length === 0) {
       this.#cache.markStale(batch)
       return fetchError
     }
     try {
-      const format = this.#formatOf(answer.headers['content-type'] ?? '')
+      const format = this.#formatOf(response.headers['content-type'] ?? '')
       const kind = this.#cacheKindFor(format)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
-      yield* this.#cache.ingest(answer.body, format, buffers, clock.nowMs(), counts)
+      yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts)
       return fetchError
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown

@@ -33,7 +33,7 @@ const timeoutMsDefault = 10_000
 const firstWaitMs = 5_000
 const waitMsMax = 30_000
 const triedForMsMax = 60_000
-const answerBytesMax = 1 << 20
+const responseBytesMax = 1 << 20
 const scope = 'promhive'
 
 /** HTTP statuses after which a request is repeated. */
@@ -142,21 +142,21 @@ export class SpanExporter {
     const own = isGrpc
       ? { 'content-type': 'application/grpc', te: 'trailers', ...(isPacked && { 'grpc-encoding': 'gzip' }) }
       : { 'content-type': 'application/x-protobuf', ...(isPacked && { 'content-encoding': 'gzip' }) }
-    const answer = await this.#client.request({
+    const response = await this.#client.request({
       method: 'POST',
       url: `${insecure ? 'http' : 'https'}://${endpoint}${path}`,
       headers: { ...headers, ...own },
       body: isGrpc ? framed(packed, isPacked) : packed,
       timeoutMs: timeoutMs === 0 ? timeoutMsDefault : timeoutMs,
-      bodyBytesMax: answerBytesMax,
+      bodyBytesMax: responseBytesMax,
       compression: false,
       signal: this.#over,
     })
-    const { status } = answer
+    const { status } = response
     if (status < 200 || status > 299) return { why: `the collector answers with status ${status}`, mayRetry: busyStatuses.has(status) }
-    const code = isGrpc ? answer.headers['grpc-status'] : '0'
+    const code = isGrpc ? response.headers['grpc-status'] : '0'
     if (code === '0') return null
-    const said = answer.headers['grpc-message'] ?? ''
+    const said = response.headers['grpc-message'] ?? ''
     return { why: code === undefined ? 'the collector does not speak gRPC' : `the collector answers with gRPC code ${code}: ${said}`, mayRetry: busyCodes.has(code ?? '') } // prettier-ignore
   }
 }

@@ -1,5 +1,5 @@
 // Alerts in an Alertmanager, and its decisions about them.
-import type { DecisionAnswer, HistoryAnswer } from '../../protocols/http/decision-answers.ts'
+import type { DecisionResponse, HistoryResponse } from '../../protocols/http/decision-responses.ts'
 import type { Parameters } from './api.ts'
 import { matcherText } from './matchers.ts'
 import type { LabelSet } from './text.ts'
@@ -58,7 +58,7 @@ export type DeadReceiver = Readonly<{
 }>
 
 /** Receivers whose newest notifications failed for several groups, or repeatedly for one group. */
-export function deadReceivers(history: HistoryAnswer | undefined): readonly DeadReceiver[] {
+export function deadReceivers(history: HistoryResponse | undefined): readonly DeadReceiver[] {
   const byReceiver = Map.groupBy(history?.decisions ?? [], ({ receiver }) => receiver ?? '')
   return Array.from(byReceiver, ([receiver, all]) => {
     // The newest decisions come first
@@ -73,10 +73,10 @@ export function deadReceivers(history: HistoryAnswer | undefined): readonly Dead
 }
 
 /** By the fingerprint of an alert: its last notification, if that failed. Receivers that cannot be reached are left out, because they are reported once for all alerts. */
-export function lostMessages(history: HistoryAnswer | undefined): ReadonlyMap<string, DecisionAnswer> {
+export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<string, DecisionResponse> {
   const dead = new Set(deadReceivers(history).map(({ receiver }) => receiver))
   const seen = new Set<string>()
-  const lost = new Map<string, DecisionAnswer>()
+  const lost = new Map<string, DecisionResponse>()
   for (const one of history?.decisions ?? []) {
     const place = `${one.group} ${one.receiver}`
     if (one.decision === 'failed' && !seen.has(place) && !dead.has(one.receiver ?? ''))

@@ -1,11 +1,11 @@
 // Summarizes the decisions of an Alertmanager about an alert in a few lines.
-import type { DecisionAnswer } from '../../protocols/http/decision-answers.ts'
+import type { DecisionResponse } from '../../protocols/http/decision-responses.ts'
 
 /** Decisions that are not shown: that an alert has joined a group, that another peer notifies first, that the receiver has already been notified. */
 const asides: readonly string[] = ['joined', 'waiting', 'deduplicated']
 
 /** Joins equal decisions for the same receiver into one line, with their number. The newest comes first. */
-export function condensed(decisions: readonly DecisionAnswer[]): readonly DecisionAnswer[] {
+export function condensed(decisions: readonly DecisionResponse[]): readonly DecisionResponse[] {
   const told = decisions.filter(({ decision }) => !asides.includes(decision))
   const groups = Map.groupBy(told.length > 0 ? told : decisions, ({ receiver, decision, why }) =>
     // Notifications may each have their own reason, while there are only a few reasons for not notifying

@@ -8,7 +8,7 @@ import { loadConfig } from '../../src/config/prometheus-config.ts'
 import { openMechanism } from '../../src/discovery/open.ts'
 import { labelsToObject } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { ServedAnswer, ServedRequest } from '../../src/ports/simulated/http.ts'
+import type { ServedResponse, ServedRequest } from '../../src/ports/simulated/http.ts'
 import { discoveredLabels } from '../../src/scrape/target.ts'
 import { memoryFiles } from '../support/config-files.ts'
 import { discoveryBench } from '../support/discovery/discovery.ts'
@@ -40,7 +40,7 @@ type Routes = Readonly<{ routes: readonly Route[]; require?: Readonly<Record<str
 const readJson = <T>(...path: readonly string[]): T => JSON.parse(readFileSync(join(...path), 'utf8')) as T
 const host = 'mock:8080'
 
-function serve(directory: string, { routes, require: all = {} }: Routes): (request: ServedRequest) => ServedAnswer {
+function serve(directory: string, { routes, require: all = {} }: Routes): (request: ServedRequest) => ServedResponse {
   const fits = (wanted: Readonly<Record<string, string>>, headers: Readonly<Record<string, string>>): boolean =>
     Object.entries(wanted).every(([name, value]) => {
       const sent = Object.entries(headers).find(([other]) => other.toLowerCase() === name.toLowerCase())?.[1]

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { defaultHttpClientOptions, type HttpClientOptions } from '../../src/model/http-options.ts'
 import { BodyMemory, BodyStream } from '../../src/ports/body-buffer.ts'
-import type { Http, HttpAnswer, HttpRequest } from '../../src/ports/http.ts'
+import type { Http, HttpResponse, HttpRequest } from '../../src/ports/http.ts'
 
 export type Seen = Readonly<{ method: string; path: string; headers: Readonly<Record<string, string>>; body: string }>
 export type Reply = Readonly<{ status?: number; headers?: Readonly<Record<string, string | string[]>>; body?: string | Uint8Array }>
@@ -18,7 +18,7 @@ export interface HttpWorld {
   close(): Promise<void>
 }
 
-const text = (answer: HttpAnswer): string => Buffer.from(answer.body).toString()
+const text = (answer: HttpResponse): string => Buffer.from(answer.body).toString()
 
 export function httpConformance(name: string, open: () => Promise<HttpWorld>): void {
   describe(`http: ${name}`, () => {
@@ -27,7 +27,7 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       handler: (seen: Seen) => Reply | null,
       request: Partial<HttpRequest> = {},
       options: Partial<HttpClientOptions> = {},
-    ): Promise<HttpAnswer> {
+    ): Promise<HttpResponse> {
       const world = await open()
       try {
         const origin = await world.serve(handler)
@@ -214,7 +214,8 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
         ...defaultHttpClientOptions,
         authorization: { type: 'Bearer', credentials: 's', credentialsFile: '' },
       })
-      const get = (url: string): Promise<HttpAnswer> => world.run(client.request({ method: 'GET', url, timeoutMs: 2000, bodyBytesMax: 0 }))
+      const get = (url: string): Promise<HttpResponse> =>
+        world.run(client.request({ method: 'GET', url, timeoutMs: 2000, bodyBytesMax: 0 }))
       expect(text(await get(start + '/away'))).toMatch(/^undefined/)
       expect(text(await get(home + '/'))).toMatch(/^Bearer s/)
       await world.close()

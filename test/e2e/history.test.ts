@@ -2,7 +2,7 @@
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import type { HistoryOverview } from '../../protocols/http/history-answers.ts'
+import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'

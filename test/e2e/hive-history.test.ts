@@ -1,7 +1,7 @@
 // Three nodes with one bucket: each of them answers from it, and one of them uploads for all.
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { HistoryOverview } from '../../protocols/http/history-answers.ts'
+import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'

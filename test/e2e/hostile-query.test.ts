@@ -98,12 +98,12 @@ it('hostile queries at full concurrency cost no scrape its slot, new samples the
       await until('all of them run', () => activeQueries(home.dataDirectory) >= 19)
       const scrapesBefore = targets.map(({ scrapes }) => scrapes)
       const started = performance.now()
-      const answerMs: number[] = []
+      const responseMs: number[] = []
       const ageMs: number[] = []
       while (performance.now() - started < (isBench ? 30_000 : 4_000)) {
         const asked = performance.now()
         const newest = await server.value('max(timestamp(s))')
-        answerMs.push(performance.now() - asked)
+        responseMs.push(performance.now() - asked)
         ageMs.push(Date.now() - newest! * 1000)
         await sleep(50)
       }
@@ -111,11 +111,11 @@ it('hostile queries at full concurrency cost no scrape its slot, new samples the
       const missed = targets.map(({ scrapes }, i) => slots - (scrapes - scrapesBefore[i]!))
       isOver = true
       const middle = (list: number[]): number => list.toSorted((a, b) => a - b)[list.length >> 1]!
-      const figures = `${slots} slots, most missed ${Math.max(...missed)}; short queries ${answerMs.length}, median ${Math.round(middle(answerMs))} ms, longest ${Math.round(Math.max(...answerMs))} ms; newest sample's age at most ${Math.round(Math.max(...ageMs))} ms`
+      const figures = `${slots} slots, most missed ${Math.max(...missed)}; short queries ${responseMs.length}, median ${Math.round(middle(responseMs))} ms, longest ${Math.round(Math.max(...responseMs))} ms; newest sample's age at most ${Math.round(Math.max(...ageMs))} ms`
       console.log(figures)
       // where a slot begins is the target's own: one may lie outside at either end
       expect(Math.max(...missed), figures).toBeLessThanOrEqual(isBench ? 0 : 1)
-      expect(middle(answerMs), figures).toBeLessThan(isBench ? 50 : 1_000)
+      expect(middle(responseMs), figures).toBeLessThan(isBench ? 50 : 1_000)
       expect(Math.max(...ageMs), figures).toBeLessThan(isBench ? 2 * intervalMs : 10_000)
       await server.stop('SIGKILL')
       await Promise.all(clients)

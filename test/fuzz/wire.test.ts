@@ -8,7 +8,7 @@ import { encodeSnappy, unsnappy } from '../../protocols/remote/snappy.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { BodyBuffer } from '../../src/ports/body-buffer.ts'
-import { AnswerReader } from '../../src/ports/node/http/response-parser.ts'
+import { ResponseReader } from '../../src/ports/node/http/response-parser.ts'
 import { damaged, fuzz, noise, readOrRefuse } from '../support/fuzz.ts'
 import { MemoryAppender } from '../support/memory-appender.ts'
 import { attributes, cumulative, delta, nanos, requestOf } from '../support/otlp.ts'
@@ -88,7 +88,7 @@ fuzz('answers of a target: read or refused with a reason, in pieces of any size'
   const good = answers[rng.below(answers.length)]!
   const bytes = Buffer.from(rng.chance(0.1) ? good : damaged(good, rng))
   const outcomes = [bytes.length, 1 + rng.below(bytes.length + 1)].map((pieceBytes) => {
-    const reader = new AnswerReader(10_000, new BodyBuffer(), new BodyBuffer())
+    const reader = new ResponseReader(10_000, new BodyBuffer(), new BodyBuffer())
     try {
       for (let from = 0; from < bytes.length && !reader.done; from += pieceBytes) {
         const piece = bytes.subarray(from, from + pieceBytes)

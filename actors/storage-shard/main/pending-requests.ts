@@ -20,7 +20,7 @@ export class PendingRequests {
   readonly #requests = new Map<number, Request>()
   #next = 1
 
-  /** Resolves with the answer. @param send sends the request, with its number and the slot of its flag. */
+  /** Resolves with the response. @param send sends the request, with its number and the slot of its flag. */
   add<A>(worker: number, signal: Cancellation | undefined, send: (id: number, slot: number) => void): Promise<A> {
     const slot = this.#freeSlots.pop()
     if (slot === undefined)

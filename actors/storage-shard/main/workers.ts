@@ -478,7 +478,7 @@ export class StorageWorkers {
     return this.request(this.#workerOf(shard).index, operation, request)
   }
 
-  /** Asks every worker; the answers in worker order. */
+  /** Asks every worker; the responses in worker order. */
   readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal) => this.requestAbout(null, operation, request, signal)
 
   /** Asks every worker about the series of some shards; null: of all. */

@@ -1,4 +1,4 @@
-// The missing parts of an answer. In a hive, nodes with samples may be unavailable: a caller that passes a `Gaps` gets all readable samples, and a description of the missing ones.
+// The missing parts of a response. In a hive, nodes with samples may be unavailable: a caller that passes a `Gaps` gets all readable samples, and a description of the missing ones.
 import { largest, smallest } from '../../../src/base/extremes.ts'
 
 export type GapsOptions = Readonly<{

@@ -23,22 +23,22 @@ import type {
 } from '../../query/query-protocol.ts'
 import type { Base } from '../../remote-write/announced.ts'
 import type { Gaps } from './gaps.ts'
-import type { BlockOptions, MaintainAnswer, WorkerStatus } from './worker-protocol.ts'
+import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
 
 export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
 /** Label names, values of the label `name`, or label sets as a JSON array, at most `limit` of them. */
 export type ListRequest = SelectRequest & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
-export type ListAnswer = Readonly<{
+export type ListResponse = Readonly<{
   data: readonly Uint8Array[]
   truncated: boolean
   warnings: readonly string[]
   infos: readonly string[]
-  /** For which other ranges the answer holds; null: for none. */
+  /** For which other ranges the response holds; null: for none. */
   holds: Holds | null
 }>
-/** The answer is the same for other ranges, startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the worker's stamp is the same. */
+/** The response is the same for other ranges, startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the worker's stamp is the same. */
 export type Holds = Readonly<{ stamp: number; startAfter: number; startUntil: number; endFrom: number; endBefore: number }>
-export type LatestAnswer = Readonly<{
+export type LatestResponse = Readonly<{
   labels: readonly Labels[]
   times: Float64Array
   values: Float64Array
@@ -70,7 +70,7 @@ export interface Operation<Q, A> {
 /** All that have series: the storage workers of this node, or those of all nodes of a hive. */
 export interface SeriesHolders {
   /**
-   * Asks all workers or nodes. Each series is in only one of the answers. Series without an answer are noted in `gaps`. Without `gaps`, or if there is no answer
+   * Asks all workers or nodes. Each series is in only one of the responses. Series without a response are noted in `gaps`. Without `gaps`, or if there is no response
    * at all, throws PromhiveError UNAVAILABLE.
    */
   requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
@@ -92,8 +92,8 @@ export const operations = {
   labelValues: operation<SelectRequest & Readonly<{ name: string }>, readonly string[]>('labelValues'),
   series: operation<SelectRequest, PackedLabels>('series'),
   /** Returns label names, label values or series as JSON, if one worker has all shards. */
-  listed: operation<ListRequest, ListAnswer>('listed'),
-  latest: operation<SelectRequest, LatestAnswer>('latest'),
+  listed: operation<ListRequest, ListResponse>('listed'),
+  latest: operation<SelectRequest, LatestResponse>('latest'),
   lastFloats: operation<RangeRequest, LastSamples>('lastFloats'),
   samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
@@ -118,7 +118,7 @@ export const operations = {
   since: operation<Readonly<{ shard: number; offset: number }>, Readonly<{ fromMs: number; toMs: number }>>('since'),
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
   save: operation<Readonly<{ shard: number }>, boolean>('save'),
-  maintain: operation<null, MaintainAnswer>('maintain'),
+  maintain: operation<null, MaintainResponse>('maintain'),
   /** Extra copies, one block a window, for tools that reject overlapping blocks. */
   writeWholeBlocks: operation<Readonly<{ directory: string; plan: WholeBlockPlan }>, null>('writeWholeBlocks'),
   /** Writes all samples that some shards have in the head to a directory, as one block for each shard, unless it exists. Returns the names of these blocks. */
@@ -137,4 +137,4 @@ export const closeWorker = operation<null, null>('close')
 
 export type Operations = typeof operations
 export type RequestOf<O> = O extends Operation<infer Q, unknown> ? Q : never
-export type AnswerOf<O> = O extends Operation<never, infer A> ? A : never
+export type ResponseOf<O> = O extends Operation<never, infer A> ? A : never

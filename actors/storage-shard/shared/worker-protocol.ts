@@ -1,4 +1,4 @@
-// Messages between the main thread and a storage worker. The worker gets records in the order of the log, and sends answers and progress.
+// Messages between the main thread and a storage worker. The worker gets records in the order of the log, and sends responses and progress.
 import type { ErrorCode } from '../../../src/base/errors.ts'
 import type { FloatEncoding } from '../../../src/tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
@@ -57,7 +57,7 @@ export type BlockOptions = Readonly<{
 export type BlockSize = Readonly<{ meta: BlockMeta; sizeBytes: number }>
 /** `fromMs`: start of the oldest window that the shard has not cut yet; Infinity if it has no samples in the head. `newestMs`: time of its newest sample ever. */
 export type HeadState = Readonly<{ shard: number; fromMs: number; newestMs: number }>
-export type MaintainAnswer = Readonly<{
+export type MaintainResponse = Readonly<{
   heads: readonly HeadState[]
   blocks: readonly BlockSize[]
   headBytes: number

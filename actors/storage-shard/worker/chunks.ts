@@ -6,13 +6,13 @@ import type { Steps } from '../../../src/promql/steps.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
 import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
-import type { Answer, RequestContext, WorkerState } from './state.ts'
+import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
 
 export function* chunksOf(
   { head, blocks, hinted }: WorkerState,
   { matchers, startMs, endMs, bytesMax }: ChunksRequest,
   context: RequestContext,
-): Steps<Answer<readonly SeriesChunks[]>> {
+): Steps<WorkerResponse<readonly SeriesChunks[]>> {
   const { shards } = context
   const view = head.views.open()
   try {

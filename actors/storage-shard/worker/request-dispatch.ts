@@ -2,7 +2,7 @@
 // records (tasks.ts).
 import { PromhiveError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import type { WorkerPorts, Answer, RequestContext, RequestHandler } from './state.ts'
+import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from './state.ts'
 import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protocol.ts'
 import { closeWorker } from '../shared/operations.ts'
 import type { workerRequests } from './requests.ts'
@@ -10,7 +10,7 @@ import { WorkerTasks } from './tasks.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 
-export type AnsweringDependencies = Readonly<{
+export type RequestDispatcherDependencies = Readonly<{
   handlers: ReturnType<typeof workerRequests>
   setup: WorkerSetup
   ports: WorkerPorts
@@ -24,15 +24,15 @@ export type AnsweringDependencies = Readonly<{
   close: () => void
 }>
 
-export class Answering {
-  readonly #deps: AnsweringDependencies
+export class RequestDispatcher {
+  readonly #deps: RequestDispatcherDependencies
   readonly #nextTurn: (task: () => void) => void
   readonly #waiting: WorkerRequest[] = []
   readonly tasks: WorkerTasks
   readonly #cancelFlags: Int32Array
   readonly #handlers: Readonly<Record<string, RequestHandler<unknown, unknown> | undefined>>
 
-  constructor(deps: AnsweringDependencies) {
+  constructor(deps: RequestDispatcherDependencies) {
     const { setup, ports } = deps
     this.#deps = deps
     this.#handlers = deps.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
@@ -67,13 +67,13 @@ export class Answering {
       return
     }
     const context = this.#context(request)
-    const done = ({ body, transfer }: Answer): void => send({ kind: 'answer', id: request.id, body }, transfer)
+    const done = ({ body, transfer }: WorkerResponse): void => send({ kind: 'answer', id: request.id, body }, transfer)
     const failed = (thrown: unknown): void => this.#fail(request, thrown)
     try {
       const handler = this.#handlers[request.op]
       if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
       const given = handler(request.body, context)
-      if ('next' in given) this.tasks.run<Answer>(given, context.cancelled, done, failed)
+      if ('next' in given) this.tasks.run<WorkerResponse>(given, context.cancelled, done, failed)
       else if (given instanceof Promise) given.then(done).catch(failed)
       else done(given)
     } catch (thrown) {

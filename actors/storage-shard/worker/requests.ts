@@ -18,15 +18,15 @@ import { endedSeries, openChunks, staleSeries } from '../../../src/tsdb/head/ser
 import { writeLabelSets } from '../shared/label-sets-json.ts'
 import { chunksOf } from './chunks.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
-import { WrittenAnswer } from './written-response.ts'
-import type { WorkerStatus, MaintainAnswer } from '../shared/worker-protocol.ts'
+import { WrittenResponse } from './written-response.ts'
+import type { WorkerStatus, MaintainResponse } from '../shared/worker-protocol.ts'
 import { announcedSeries } from './announced-series.ts'
 import type { Shard } from './shard.ts'
 import { linkShardFiles } from '../shared/shard-files.ts'
 import type {
   Holds,
-  LatestAnswer,
-  ListAnswer,
+  LatestResponse,
+  ListResponse,
   Operations,
   RangeRequest,
   SamplesRequest,
@@ -72,13 +72,13 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     return found.sort(compareLabels)
   }
   return {
-    // the asker merges equal names and values of several nodes, so these answers need not be limited to some shards
+    // the asker merges equal names and values of several nodes, so these responses need not be limited to some shards
     labelNames: (request) => ({ body: cut(names(request), request.limit) }),
     labelValues: (request) => ({ body: cut(values(request), request.limit) }),
     series: (request) => ({ body: packLabels(cut(series(request), request.limit)) }),
     listed: (request) => {
       const { kind, limit } = request
-      const written = new WrittenAnswer(pages)
+      const written = new WrittenResponse(pages)
       const { out } = written
       let truncated: boolean
       try {
@@ -94,7 +94,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       }
       const { data, transfer } = written.finish()
       const holds = kind === 'series' || request.matchers.length > 0 ? null : holdsFor(state, request)
-      return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListAnswer, transfer }
+      return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
     },
     latest: (request, context) => ({ body: latest(source(context), request) }),
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
@@ -126,7 +126,7 @@ function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: Sele
 }
 
 /** The newest sample of every series in the range, unless the series has ended. */
-function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectRequest): LatestAnswer {
+function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectRequest): LatestResponse {
   const labels: Labels[] = []
   const times: number[] = []
   const values: number[] = []
@@ -258,7 +258,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       blocks.reload()
       for (const shard of shards.keys()) deletions.retry(shard)
       compaction.start()
-      const answer: MaintainAnswer = {
+      const response: MaintainResponse = {
         blocks: blocks.inOrder().map(({ meta, sizeBytes }) => ({ meta, sizeBytes })),
         heads: Array.from(shards.values(), (shard) => ({ shard: shard.id, fromMs: uncutFromMs(shard), newestMs: shard.maxTime })),
         headBytes: head.chunks.chunkBytes,
@@ -266,7 +266,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         staleSeries: endedSeries(head),
         cutIsNear: [...shards.values()].some((shard) => shard.cutIsNear),
       }
-      return { body: answer }
+      return { body: response }
     },
     writeWholeBlocks: ({ directory, plan }) => {
       compaction.startWholeBlocks(directory, plan)

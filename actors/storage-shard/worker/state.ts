@@ -1,7 +1,7 @@
 // Types that the parts of a storage worker share: its state, and how it answers requests.
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { Steps } from '../../../src/promql/steps.ts'
-import type { AnswerOf, Operations, RequestOf } from '../shared/operations.ts'
+import type { ResponseOf, Operations, RequestOf } from '../shared/operations.ts'
 import type { WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { SharedPages } from '../../../src/base/shared-pages.ts'
@@ -33,7 +33,7 @@ export type WorkerState = Readonly<{
   hinted: HintedRecords
   ports: WorkerPorts
   log: Logger
-  /** Where JSON answers are written. */
+  /** Where JSON responses are written. */
   pages: SharedPages
   /** Files of blocks that requests have found damaged. */
   damagedFiles: Set<string>
@@ -46,7 +46,7 @@ export type WorkerState = Readonly<{
 export type RequestContext = Readonly<{
   /** 1 for each shard whose series are read; null: all. In a hive, each shard is asked of only one of the nodes that have it. */
   shards: Uint8Array | null
-  /** True once the asker does not want the answer any more. */
+  /** True once the asker does not want the response any more. */
   cancelled: () => boolean
   monotonicMs: () => number
   /**
@@ -56,11 +56,14 @@ export type RequestContext = Readonly<{
   pause: (freeze: () => void) => boolean
 }>
 
-export type Answer<A = unknown> = Readonly<{ body: A; transfer?: readonly ArrayBuffer[] }>
+export type WorkerResponse<A = unknown> = Readonly<{ body: A; transfer?: readonly ArrayBuffer[] }>
 
 /** Long work is a generator that pauses at every `yield`. */
-export type RequestHandler<Q, A> = (request: Q, context: RequestContext) => Answer<A> | Promise<Answer<A>> | Steps<Answer<A>>
+export type RequestHandler<Q, A> = (
+  request: Q,
+  context: RequestContext,
+) => WorkerResponse<A> | Promise<WorkerResponse<A>> | Steps<WorkerResponse<A>>
 
 export type Handlers<Names extends keyof Operations = keyof Operations> = {
-  readonly [Name in Names]: RequestHandler<RequestOf<Operations[Name]>, AnswerOf<Operations[Name]>>
+  readonly [Name in Names]: RequestHandler<RequestOf<Operations[Name]>, ResponseOf<Operations[Name]>>
 }

@@ -15,7 +15,7 @@ import type { Steps } from '../../../src/promql/steps.ts'
 const levelMs = [32, 128, 1_000, Infinity]
 /** Number of levels on which all tasks take turns. */
 const roundRobin = 2
-/** A task that has used this number of pages for its answer, four megabytes, is moved to the last level, so that there are few incomplete long answers. */
+/** A task that has used this number of pages for its response, four megabytes, is moved to the last level, so that there are few incomplete long responses. */
 const pagesMax = 16
 /** The level of each turn. If that level has no work, the turn goes to the lowest one that has. */
 const turnLevels = [0, 1, 0, 2, 0, 1, 0, 3]
@@ -26,7 +26,7 @@ interface Task {
   readonly done: (value: unknown) => void
   readonly failed: (thrown: unknown) => void
   workedMs: number
-  /** Shared pages that its answer takes. */
+  /** Shared pages that its response takes. */
   pages: number
   /** When its present time slice began. */
   startedMs: number
@@ -85,7 +85,7 @@ export class WorkerTasks {
     this.#sliceEndMs = task.startedMs + this.#sliceMs
   }
 
-  /** The task that runs has taken a page for its answer. */
+  /** The task that runs has taken a page for its response. */
   tookPage(): void {
     const task = this.#running.at(-1)
     if (task !== undefined && ++task.pages >= pagesMax) task.workedMs = Math.max(task.workedMs, levelMs.at(-2)!)

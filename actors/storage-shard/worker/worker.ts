@@ -10,7 +10,7 @@ import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { ActorRuntime } from '../../runtime/runtime.ts'
-import { Answering } from './request-dispatch.ts'
+import { RequestDispatcher } from './request-dispatch.ts'
 import { BlockCompaction } from './block-compaction.ts'
 import { BlockDeletions } from './block-deletions.ts'
 import { BlockMetrics } from './block-metrics.ts'
@@ -21,7 +21,7 @@ import { publisherEpochs } from '../shared/publishers.ts'
 import { Shard } from './shard.ts'
 import { FileBuffer, loadSnapshot, shardDirectory, snapshotSizes } from '../shared/shard-files.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
-import { answerPagesMax } from './written-response.ts'
+import { responsePagesMax } from './written-response.ts'
 import { WorkerBlocks } from './blocks.ts'
 import { WorkerJobs } from './jobs.ts'
 import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protocol.ts'
@@ -113,12 +113,12 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     hinted,
     ports,
     log,
-    pages: new SharedPages(answerPagesMax, () => answering.tasks.tookPage()),
+    pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
     damagedFiles: new Set(),
     save: (shard) => open.save(shard),
     families: () => [...headFamilies(chunks, snapshotsDamaged, snapshots), ...metrics.families()],
   }
-  const answering = new Answering({
+  const dispatcher = new RequestDispatcher({
     handlers: workerRequests(state),
     setup,
     ports,
@@ -130,7 +130,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     },
     close: () => {
       jobs.stop()
-      answering.tasks.stop()
+      dispatcher.tasks.stop()
       schedule.stop()
       open.close()
       blocks.close()
@@ -138,7 +138,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   })
   const hear = (message: ToWorker, isBusy: boolean): void => {
     if (message.kind === 'records') head.views.advance()
-    if (message.kind === 'request') answering.take(message, isBusy)
+    if (message.kind === 'request') dispatcher.take(message, isBusy)
     else open.hear(message)
   }
   port.onMessage((message) => hear(message as ToWorker, false))

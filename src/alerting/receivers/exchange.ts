@@ -1,4 +1,4 @@
-// Shared parts of integrations that use HTTP: sending a request, judging its answer, writing JSON as Go does, and truncating texts.
+// Shared parts of integrations that use HTTP: sending a request, judging its response, writing JSON as Go does, and truncating texts.
 import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -10,7 +10,7 @@ import type { HttpClient, HttpRequest } from '../../ports/http.ts'
 import { escapeJson } from '../../template/json.ts'
 import type { FailureReason, Notification } from '../notification.ts'
 import { alertmanagerVersion } from '../version.ts'
-import { Answer } from './answer.ts'
+import { ReceiverResponse } from './response.ts'
 import { SendFailure } from './failure.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
 
@@ -18,7 +18,7 @@ import type { ReceiverDependencies } from './dependencies.ts'
 export const userAgent = `Alertmanager/${alertmanagerVersion}`
 /** Only a safeguard, because the pipeline ends an attempt much earlier. */
 const attemptMsMax = 3_600_000
-const answerBytesMax = 16 << 20
+const responseBytesMax = 16 << 20
 
 export type Post = Readonly<{
   url: string
@@ -35,8 +35,8 @@ export type Post = Readonly<{
 /** Matches errors that occur before a connection exists, so that nothing was sent. */
 const neverSent = /\bdial |proxyconnect |\btls: |x509: |unsupported protocol/
 
-/** Sends a request and resolves to the answer, whatever its status. Connection errors may be retried. Messages never contain the URL, which is secret for most services. */
-export async function exchange(client: HttpClient, post: Post, signal: Cancellation): Promise<Answer> {
+/** Sends a request and resolves to the response, whatever its status. Connection errors may be retried. Messages never contain the URL, which is secret for most services. */
+export async function exchange(client: HttpClient, post: Post, signal: Cancellation): Promise<ReceiverResponse> {
   const body = post.json === undefined ? post.body : jsonText(post.json)
   const timeoutMs = post.timeoutMs ?? 0
   try {
@@ -50,18 +50,18 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       headers: { 'User-Agent': userAgent, ...(body !== undefined && { 'Content-Type': 'application/json' }), ...post.headers },
       ...(body !== undefined && { body: utf8Bytes(body) }),
       timeoutMs: timeoutMs > 0 ? timeoutMs : attemptMsMax,
-      bodyBytesMax: answerBytesMax,
+      bodyBytesMax: responseBytesMax,
       // otherwise the pipeline would repeat the request after a wait of half a second
       repeatable: true,
       signal,
     })
-    return new Answer(status, headers, said)
+    return new ReceiverResponse(status, headers, said)
   } catch (thrown) {
     const why = messageOf(thrown)
       .replaceAll(post.url, '<redacted>')
       .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
-    if (typeof status === 'number') return new Answer(status, {}, new SendFailure(`cannot read the answer: ${why}`, true))
+    if (typeof status === 'number') return new ReceiverResponse(status, {}, new SendFailure(`cannot read the answer: ${why}`, true))
     const isUnsure = !neverSent.test(why)
     if (signal.aborted) throw new SendFailure(why, true, 'contextCanceled', { unsure: isUnsure })
     const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0
@@ -107,28 +107,28 @@ export function reasonOf(status: number): FailureReason {
 }
 
 /** How long the service asks to wait. A date is compared with the service's own clock. */
-export function askedWaitMs({ headers }: Answer): number {
+export function askedWaitMs({ headers }: ReceiverResponse): number {
   return retryAfterMs(headers['retry-after'] ?? '', Date.parse(headers['date'] ?? '')) || 0
 }
 
 /** Accepts a 2xx. Any other status throws; rate limits and 5xx are retried, after the wait that the service asks for. */
-export function accept(answer: Answer, judgement: Judgement = {}): void {
-  const { status } = answer
+export function accept(response: ReceiverResponse, judgement: Judgement = {}): void {
+  const { status } = response
   if (status >= 200 && status < 300) return
-  const { excuse } = answer
+  const { excuse } = response
   const details = (judgement.details?.(status, excuse) ?? excuse).slice(0, 2_000)
   const message = `${judgement.prefix ?? ''}unexpected status code ${status}${details === '' ? '' : `: ${details}`}`
   const isLimit = status === judgement.limitStatus || judgement.limit?.test(excuse) === true
   const reason = isLimit ? 'rateLimited' : reasonOf(status)
   const retry = reason === 'rateLimited' || reason === 'serverError'
-  throw new SendFailure(message, retry, reason, { waitMs: askedWaitMs(answer) })
+  throw new SendFailure(message, retry, reason, { waitMs: askedWaitMs(response) })
 }
 
-/** Sends a request and throws unless the answer is a 2xx. */
-export async function post(client: HttpClient, request: Post, signal: Cancellation, judgement: Judgement = {}): Promise<Answer> {
-  const answer = await exchange(client, request, signal)
-  accept(answer, judgement)
-  return answer
+/** Sends a request and throws unless the response is a 2xx. */
+export async function post(client: HttpClient, request: Post, signal: Cancellation, judgement: Judgement = {}): Promise<ReceiverResponse> {
+  const response = await exchange(client, request, signal)
+  accept(response, judgement)
+  return response
 }
 
 /** A secret from the configuration, or the current content of its file. */

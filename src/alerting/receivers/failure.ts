@@ -5,7 +5,7 @@ export class SendFailure extends Error {
   /** Whether another attempt before the group's next flush may succeed. */
   readonly retry: boolean
   readonly reason: FailureReason
-  /** The answer was lost, so the notification may have arrived. */
+  /** The response was lost, so the notification may have arrived. */
   readonly unsure: boolean
   /** How long the service asks to wait; 0: it does not say. */
   readonly waitMs: number

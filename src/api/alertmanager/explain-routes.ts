@@ -13,7 +13,7 @@
 // /api/promhive/receivers: the receivers of an alert with these labels, and the routes that lead to them.
 //
 //   ?labels={"severity":"page"}
-import type { DecisionAnswer, DecisionsAnswer, HistoryAnswer } from '../../../protocols/http/decision-answers.ts'
+import type { DecisionResponse, DecisionsResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { AlertIdentity } from '../../alerting/alerts/alert.ts'
 import { matchesAll, printMatchers } from '../../alerting/matching/matchers.ts'
 import type { Decision } from '../../alerting/notifying/decisions.ts'
@@ -58,7 +58,7 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
 }
 
 /** Sorted from newest to oldest. A repeated decision has the time of its last repetition. */
-function history(backend: AlertmanagerBackend, form: Form): HistoryAnswer {
+function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   const kinds = form.all('decision')
   const words = form.first('search').toLowerCase().split(/\s+/).filter((word) => word !== '') // prettier-ignore
   const found: Readonly<{ group: string; decision: Decision }>[] = []
@@ -108,13 +108,13 @@ function wordsAreIn(words: readonly string[], { kind, receiver, why, alerts }: D
   return words.every((word) => text.includes(word))
 }
 
-function explain(backend: AlertmanagerBackend, form: Form): DecisionsAnswer {
+function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
   const wanted = form.first('group')
   if (matchers.length === 0 && wanted === '') throw new PromhiveError('BAD_REQUEST', 'filter or group is required')
   const isMeant = (alert: AlertIdentity): boolean => matchesAll(matchers, alert.labels)
   const alive = new Map(backend.groups().map((group) => [group.key, group]))
-  const groups: DecisionsAnswer['groups'][number][] = []
+  const groups: DecisionsResponse['groups'][number][] = []
   let more = 0
   for (const [key, decisions] of backend.decisions.groups()) {
     if (wanted !== '' && key !== wanted) continue
@@ -148,7 +148,7 @@ function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
 const nextFlushTime = (backend: AlertmanagerBackend, group: AlertGroup): string =>
   apiTime(momentOf(backend.nowMs() + Math.max(0, backend.untilDueMs(group))))
 
-function decisionJson({ kind, atMs, lastAtMs, times, receiver, why }: Decision, alerts: readonly AlertIdentity[]): DecisionAnswer {
+function decisionJson({ kind, atMs, lastAtMs, times, receiver, why }: Decision, alerts: readonly AlertIdentity[]): DecisionResponse {
   return {
     decision: kind,
     at: apiTime(momentOf(atMs)),

@@ -1,5 +1,5 @@
 // /api/v1/cluster: the state of the hive as this node knows it, and commands. Only members of a hive have these routes.
-import type { ClusterStatus, ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
+import type { ClusterStatus, ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'

@@ -1,4 +1,4 @@
-// Schemas of responses for the OpenAPI document, equivalent to the types in protocols/http/prometheus-answers.ts. They have the same names as in Prometheus' document,
+// Schemas of responses for the OpenAPI document, equivalent to the types in protocols/http/prometheus-responses.ts. They have the same names as in Prometheus' document,
 // so that generated clients work with both servers.
 
 export type Schema = Readonly<Record<string, unknown>>

@@ -1,7 +1,7 @@
 // /api/promhive: commands to single actors, on any node of the hive: scrape a target now, evaluate a rule group now, pause either of them.
 import { pauseMsMax, type RuleGroupAddress, type TargetAddress } from '../../../protocols/bus/control.ts'
 import type { ActiveTarget, RuleGroupStatus } from '../../../protocols/bus/status.ts'
-import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-answers.ts'
+import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { parseDuration, printDuration } from '../../model/duration.ts'
 import { quote } from '../../model/labels.ts'

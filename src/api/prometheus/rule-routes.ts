@@ -8,7 +8,7 @@ import type {
   AlertmanagersData,
   RecordingRuleData,
   RulesData,
-} from '../../../protocols/http/prometheus-answers.ts'
+} from '../../../protocols/http/prometheus-responses.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { type Labels, labelsToObject, labelValue, quote } from '../../model/labels.ts'
 import { compileMatchers } from '../../model/matching.ts'

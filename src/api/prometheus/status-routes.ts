@@ -1,7 +1,7 @@
 // /api/v1/status, features, notifications, admin.
-import type { HistoryOverview } from '../../../protocols/http/history-answers.ts'
-import type { MonitorsStatus } from '../../../protocols/http/monitor-answers.ts'
-import type { BuildInfoData, RuntimeInfoData, TsdbStatusData } from '../../../protocols/http/prometheus-answers.ts'
+import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
+import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
+import type { BuildInfoData, RuntimeInfoData, TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { Labels } from '../../model/labels.ts'

@@ -1,6 +1,6 @@
 // /api/v1/targets/overview: a summary of many targets: how many are up, why others are not, and the worst targets. For a hundred thousand
 // targets, the response of /api/v1/targets has 60 MB, and this one a few kilobytes.
-import type { TargetsOverview } from '../../../protocols/http/prometheus-answers.ts'
+import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { compareText, labelsToObject, type Labels } from '../../model/labels.ts'
 import type { ActiveTarget } from '../../../protocols/bus/status.ts'
 import { timeText } from './time-text.ts'

@@ -8,7 +8,7 @@ import type {
   RelabelStep,
   TargetMetadata,
 } from '../../../protocols/bus/status.ts'
-import type { DiscoveryTroublesData, MetadataData, TargetMetadataData, TargetsData } from '../../../protocols/http/prometheus-answers.ts'
+import type { DiscoveryTroublesData, MetadataData, TargetMetadataData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { compareText, type Labels, labelsFrom, labelsToObject, labelValue } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'

@@ -1,6 +1,6 @@
 // /api/v1/write, /read, /otlp/v1/metrics: requests with protobuf bodies.
 import type { IncomingMessage } from 'node:http'
-import { otlpAnswer, type OtlpOutcome } from '../../../protocols/otlp/answer.ts'
+import { otlpResponse, type OtlpOutcome } from '../../../protocols/otlp/response.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { plainError } from '../edge/envelope.ts'
@@ -77,7 +77,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
       handler: async ({ raw, header }) => {
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
         const outcome = await receiveOtlp(edge, raw, contentType, header('content-encoding').toLowerCase())
-        const { contentType: responseType, body } = otlpAnswer(outcome, contentType)
+        const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> = outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
         return { status: outcome.status, contentType: responseType, body: typeof body === 'string' ? body : [body], headers }
       },

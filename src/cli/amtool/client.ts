@@ -46,7 +46,7 @@ const pairs = (value: unknown, path: string): unknown =>
 const state = object({ state: text })
 const silence = object({ id: text, matchers: list(object({ name: text, value: text })), startsAt: text, endsAt: text, status: state })
 /** The parts of answers that the commands need. Servers of other kinds or versions may answer differently. */
-const answers: Readonly<Record<string, Shape<unknown>>> = {
+const responses: Readonly<Record<string, Shape<unknown>>> = {
   '/api/v2/alerts': list(object({ labels: pairs, annotations: pairs, startsAt: text, endsAt: text, status: state })),
   '/api/v2/silences': list(silence),
   '/api/v2/silence': silence,
@@ -81,7 +81,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     const query = new URLSearchParams(parameters.map(([name, value]): [string, string] => [name, value])).toString()
     const url = `${base}${path}${query === '' ? '' : `?${query}`}`
     const startedMs = performance.now()
-    const answer = await client.request({
+    const response = await client.request({
       method,
       url,
       headers: { Accept: 'application/json', ...(body !== undefined && { 'Content-Type': 'application/json' }) },
@@ -91,10 +91,10 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     })
     if (server.isVerbose) {
       const took = `${Math.round(performance.now() - startedMs)} ms`
-      io.printError(`${method} ${withoutPassword(url)}: ${answer.status}, ${answer.body.length} bytes, ${took}`)
+      io.printError(`${method} ${withoutPassword(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
     }
-    const said = decodeJsonText(answer.body)
-    if (answer.status >= 300) throw new Refusal(answer.status, `[${method} ${path}][${answer.status}] ${saidIn(said)}`)
+    const said = decodeJsonText(response.body)
+    if (response.status >= 300) throw new Refusal(response.status, `[${method} ${path}][${response.status}] ${saidIn(said)}`)
     try {
       return said.trim() === '' ? null : (JSON.parse(said) as unknown)
     } catch {
@@ -116,13 +116,13 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
   }
   return {
     async get<T>(path: string, parameters: Parameters = []) {
-      const answer = await ask('GET', path, parameters)
+      const response = await ask('GET', path, parameters)
       try {
-        answers[path.replace(/(?<=\/silence)\/.*/, '')]?.(answer, '')
+        responses[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
       } catch (thrown) {
         throw new PromhiveError('UNAVAILABLE', `[GET ${path}] cannot read the answer: ${messageOf(thrown)}: is this an Alertmanager?`)
       }
-      return answer as T
+      return response as T
     },
     post: <T>(path: string, body: unknown) => ask('POST', path, [], body) as Promise<T>,
     delete: async (path) => void (await ask('DELETE', path, [])),

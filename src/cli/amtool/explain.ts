@@ -1,5 +1,5 @@
 // `explain`: tells why somebody was notified, or why not. Uses /api/promhive/decisions, which only Promhive's Alertmanager has.
-import type { DecisionAnswer, DecisionsAnswer } from '../../../protocols/http/decision-answers.ts'
+import type { DecisionResponse, DecisionsResponse } from '../../../protocols/http/decision-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, labelPairs } from '../../model/labels.ts'
 import { Refusal } from './client.ts'
@@ -9,11 +9,11 @@ import type { Session } from './session.ts'
 export async function explain(words: readonly string[], group: string, json: boolean, session: Session): Promise<void> {
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
   if (filters.length === 0 && group === '') throw new PromhiveError('BAD_REQUEST', 'which alert? Give matchers, or --group with its key')
-  let found: DecisionsAnswer
+  let found: DecisionsResponse
   try {
     found = await session
       .client()
-      .get<DecisionsAnswer>('/api/promhive/decisions', [...filters, ...(group === '' ? [] : [['group', group] as const])])
+      .get<DecisionsResponse>('/api/promhive/decisions', [...filters, ...(group === '' ? [] : [['group', group] as const])])
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
     throw new PromhiveError('NOT_FOUND', 'this Alertmanager does not keep its decisions: explain needs one of Promhive')
@@ -25,14 +25,14 @@ export async function explain(words: readonly string[], group: string, json: boo
   if (found.groupsLeftOut > 0) session.io.print(`\n… and ${found.groupsLeftOut} more groups: use narrower matchers`)
 }
 
-function groupText({ group, receiver, nextLookAt, decisions }: DecisionsAnswer['groups'][number]): string {
+function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse['groups'][number]): string {
   const now = nextLookAt === null ? 'deleted: all its alerts were resolved' : `receiver ${receiver ?? '?'}, looked at next ${nextLookAt}`
   return [`Group ${group}`, `  ${now}`, ...decisions.map(decisionText)].join('\n')
 }
 
 const namesMax = 3
 
-function decisionText({ decision, at, lastAt, times, receiver, why, alerts, alertsLeftOut = 0 }: DecisionAnswer): string {
+function decisionText({ decision, at, lastAt, times, receiver, why, alerts, alertsLeftOut = 0 }: DecisionResponse): string {
   const often = times === undefined ? '' : ` (${times} times, last ${lastAt ?? ''})`
   const names = alerts
     .slice(0, namesMax)

@@ -21,7 +21,7 @@ export const alertScenarios: readonly Scenario[] = [
       const over = timeline.begin('network', 'a1 and a2 are apart')
       const mend = network.split(['a1'], ['a2'])
       const [one, other] = alertmanagers.map(({ url }) => `${url}/api/v2/silences`)
-      const answer = await fetch(one!, {
+      const response = await fetch(one!, {
         method: 'POST',
         headers: { 'Content-Type': 'application/json' },
         body: JSON.stringify({
@@ -32,7 +32,7 @@ export const alertScenarios: readonly Scenario[] = [
           comment: 'while they are apart',
         }),
       })
-      const { silenceID } = (await answer.json()) as { silenceID: string }
+      const { silenceID } = (await response.json()) as { silenceID: string }
       await wait()
       mend()
       over()

@@ -10,7 +10,7 @@ export const clientMetric = 'chaos_written'
 /** A client writes this number of series at a time, with the same value in each. */
 export const seriesOfClient = 10
 const everyMs = 100
-const answerMsMax = 5_000
+const responseMsMax = 5_000
 /** How long a client that is stopped may still retry its last sample. */
 const lastTriesMs = 30_000
 
@@ -55,11 +55,11 @@ export class Client {
       for (let tries = 0; sample.ackedMs === Infinity && performance.now() < this.#endMs + lastTriesMs; tries++) {
         const nodes = this.#nodes()
         sample.by = nodes[preferred % nodes.length]!
-        const answer = await post(sample.by, body)
-        if (answer.status === 204) sample.ackedMs = Date.now()
+        const response = await post(sample.by, body)
+        if (response.status === 204) sample.ackedMs = Date.now()
         else {
-          if (answer.status >= 400 && answer.status < 500) {
-            this.refusals.push(`sample ${sample.value}, try ${tries + 1}: ${answer.status} ${answer.text}`)
+          if (response.status >= 400 && response.status < 500) {
+            this.refusals.push(`sample ${sample.value}, try ${tries + 1}: ${response.status} ${response.text}`)
             break
           }
           preferred++
@@ -85,8 +85,8 @@ export class Client {
 async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; text: string }> {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
   try {
-    const answer = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body, signal: AbortSignal.timeout(answerMsMax) })
-    return { status: answer.status, text: (await answer.text()).trim() }
+    const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body, signal: AbortSignal.timeout(responseMsMax) })
+    return { status: response.status, text: (await response.text()).trim() }
   } catch {
     return { status: 0, text: '' }
   }

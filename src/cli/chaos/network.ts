@@ -112,7 +112,7 @@ export class Network {
         inner.set(sender, (own = createSocket('udp4')))
         this.#datagrams.push(own)
         own.on('error', () => {})
-        own.on('message', (answer) => void pass(this.link(to, from), () => outer.send(answer, sender, loopback)))
+        own.on('message', (response) => void pass(this.link(to, from), () => outer.send(response, sender, loopback)))
       }
       const socket = own
       void pass(this.link(from, to), () => socket.send(message, port, loopback))

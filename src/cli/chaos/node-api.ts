@@ -1,14 +1,14 @@
 // Requests to a node from outside: queries, and the state of the hive. Throws if an answer does not come in time.
-import type { ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
+import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 
-const answerMsMax = 10_000
+const responseMsMax = 10_000
 
 export type Series = Readonly<{ metric: Readonly<Record<string, string>>; values: readonly (readonly [timeMs: number, value: number])[] }>
 
 async function request<T>(url: string, path: string, form: Readonly<Record<string, string>> = {}, method = 'GET'): Promise<T> {
-  const answer = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(form)}`, { method, signal: AbortSignal.timeout(answerMsMax) })
-  const { data, error } = (await answer.json()) as { data: T; error?: string }
-  if (error !== undefined) throw new Error(`${url}/api/v1/${path}: ${answer.status} ${error}`)
+  const response = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(form)}`, { method, signal: AbortSignal.timeout(responseMsMax) })
+  const { data, error } = (await response.json()) as { data: T; error?: string }
+  if (error !== undefined) throw new Error(`${url}/api/v1/${path}: ${response.status} ${error}`)
   return data
 }
 
@@ -29,9 +29,9 @@ export async function valuesBy(
   timeMs: number,
 ): Promise<Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean }>> {
   const form = new URLSearchParams({ query, time: String(timeMs / 1000) })
-  const answer = await fetch(`${url}/api/v1/query?${form}`, { signal: AbortSignal.timeout(answerMsMax) })
-  if (!answer.ok) throw new Error(`${url}: ${answer.status} ${await answer.text()}`)
-  const { data, warnings = [] } = (await answer.json()) as {
+  const response = await fetch(`${url}/api/v1/query?${form}`, { signal: AbortSignal.timeout(responseMsMax) })
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`)
+  const { data, warnings = [] } = (await response.json()) as {
     data: { result: { metric: Record<string, string>; value: [number, string] }[] }
     warnings?: string[]
   }

@@ -53,9 +53,9 @@ export class Program {
     if (child.pid !== undefined) this.#network.runs(name, child.pid)
     for (const endMs = performance.now() + readyMsMax; ;) {
       if (!child.running) throw new Error(`${name} ${await child.ended}; it said in ${log}:\n${lastLines(child)}`)
-      const answer = await fetch(`${this.url}${readyPath}`, { signal: AbortSignal.timeout(2_000) }).catch(() => null)
-      await answer?.arrayBuffer().catch(() => {})
-      if (answer?.ok === true) break
+      const response = await fetch(`${this.url}${readyPath}`, { signal: AbortSignal.timeout(2_000) }).catch(() => null)
+      await response?.arrayBuffer().catch(() => {})
+      if (response?.ok === true) break
       if (performance.now() > endMs)
         throw new Error(`${name} is not ready after ${readyMsMax / 1000} s; it said in ${log}:\n${lastLines(child)}`)
       await sleep(100)

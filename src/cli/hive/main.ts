@@ -93,8 +93,8 @@ scrape_configs:
 
 async function ready(port: number): Promise<void> {
   for (;;) {
-    const answer = await fetch(`http://127.0.0.1:${port}/-/ready`).catch(() => null)
-    if (answer?.ok === true) return
+    const response = await fetch(`http://127.0.0.1:${port}/-/ready`).catch(() => null)
+    if (response?.ok === true) return
     await sleep(100)
   }
 }

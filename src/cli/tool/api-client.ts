@@ -55,9 +55,9 @@ export class ApiClient {
             timeoutMs,
             bodyBytesMax: 0,
           })
-    let answer = await send(method)
-    if (method === 'POST' && (answer.status === 405 || answer.status === 501)) answer = await send('GET')
-    const text = decodeJsonText(answer.body)
+    let response = await send(method)
+    if (method === 'POST' && (response.status === 405 || response.status === 501)) response = await send('GET')
+    const text = decodeJsonText(response.body)
     let json: { status?: unknown; data?: unknown; errorType?: unknown; error?: unknown; warnings?: unknown; infos?: unknown } | null
     try {
       json = JSON.parse(text) as typeof json
@@ -66,14 +66,14 @@ export class ApiClient {
     }
     if (json === null || (json.status !== 'success' && json.status !== 'error')) {
       const kind =
-        answer.status >= 500
+        response.status >= 500
           ? 'server_error: server error'
-          : answer.status >= 400
+          : response.status >= 400
             ? 'client_error: client error'
             : 'bad_response: bad response code'
       throw new PromhiveError(
         'UNAVAILABLE',
-        `${kind}: ${answer.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}`,
+        `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}`,
       )
     }
     if (json.status === 'error') throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`)

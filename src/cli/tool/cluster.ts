@@ -1,8 +1,8 @@
 // `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0 success, 1 failure.
 import { Command } from 'commander'
 import { PromhiveError } from '../../base/errors.ts'
-import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-answers.ts'
-import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-answers.ts'
+import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { describeGone } from '../../../actors/hive/data-loss-logger.ts'
 import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'

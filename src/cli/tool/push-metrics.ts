@@ -5,7 +5,7 @@ import { decodeJsonText } from '../../base/text-file.ts'
 import { compareText, labelsFrom, labelsKey, labelPairs, labelValue, metricName, withoutLabels, type Labels } from '../../model/labels.ts'
 import type { MetricType } from '../../model/metadata.ts'
 import { formatFloatG, parseGoFloat } from '../../model/number-text.ts'
-import type { Http, HttpAnswer, HttpClient } from '../../ports/http.ts'
+import type { Http, HttpResponse, HttpClient } from '../../ports/http.ts'
 import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
 import { encodeWriteV1, encodeWriteV2, type SentMetadata, type SentSeries } from '../../../protocols/remote/write-encode.ts'
 import { statusText } from '../../scrape/status-text.ts'
@@ -117,21 +117,23 @@ async function send(
       bodyBytesMax: 1 << 20,
     }
     // An exception is handled like an answer
-    const answer = await client.request(request).catch((thrown: unknown) => (thrown instanceof Error ? thrown : new Error(String(thrown))))
-    if (!(answer instanceof Error) && answer.status >= 200 && answer.status <= 299) return check(answer, message.version)
-    const isPassing = answer instanceof Error || answer.status === 429 || answer.status >= 500
+    const response = await client
+      .request(request)
+      .catch((thrown: unknown) => (thrown instanceof Error ? thrown : new Error(String(thrown))))
+    if (!(response instanceof Error) && response.status >= 200 && response.status <= 299) return check(response, message.version)
+    const isPassing = response instanceof Error || response.status === 429 || response.status >= 500
     if (!isPassing || attempt >= retriesMax) {
-      throw answer instanceof Error
-        ? answer
-        : new Error(`server returned HTTP status ${statusText(answer.status)}: ${decodeJsonText(answer.body)}`)
+      throw response instanceof Error
+        ? response
+        : new Error(`server returned HTTP status ${statusText(response.status)}: ${decodeJsonText(response.body)}`)
     }
-    const askedMs = answer instanceof Error ? 0 : (Number(answer.headers['retry-after'] ?? 0) || 0) * 1000
+    const askedMs = response instanceof Error ? 0 : (Number(response.headers['retry-after'] ?? 0) || 0) * 1000
     await io.sleep(Math.min(longestRetryMs, firstRetryMs * 2 ** attempt) + Math.min(askedMs, retryAfterMaxMs))
   }
 }
 
 /** Version 2.0 receivers report what they have written. A receiver that does not may have ignored the request. */
-function check({ headers }: HttpAnswer, version: string): void {
+function check({ headers }: HttpResponse, version: string): void {
   if (version !== '2.0.0') return
   const [samples, histograms, exemplars] = ['samples', 'histograms', 'exemplars'].map(
     (what) => headers[`x-prometheus-remote-write-${what}-written`],

@@ -1,5 +1,5 @@
 // `query analyze`: shows how many buckets of histograms have observations over time. Source: prometheus cmd/promtool/analyze.go.
-import type { WireSeries } from '../../../protocols/http/prometheus-answers.ts'
+import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf } from '../../base/errors.ts'
 import { pushTo } from '../../base/multi-map.ts'
 import { parseGoFloat } from '../../model/number-text.ts'

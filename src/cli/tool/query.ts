@@ -1,5 +1,5 @@
 // `query instant|range|series|labels`. Source: prometheus cmd/promtool/query.go. Values are formatted as in prometheus/common's model.
-import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-answers.ts'
+import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { compareText, quote } from '../../model/labels.ts'
 import { formatFloatF, formatFloatG, parseGoFloat } from '../../model/number-text.ts'
@@ -92,26 +92,26 @@ type Result = Exclude<QueryData, { resultType: 'columns' }>
 function promqlText(kind: QueryRequest['kind'], data: unknown): string {
   if (kind === 'labels') return (data as readonly string[]).join('\n')
   if (kind === 'series') return (data as readonly Metric[]).map(labelSetText).join('\n')
-  const answer = data as Result
-  switch (answer.resultType) {
+  const response = data as Result
+  switch (response.resultType) {
     case 'vector':
-      return answer.result
+      return response.result
         .map(
           ({ metric, value, histogram }) =>
             `${metricText(metric)} => ${value === undefined ? histogramText(histogram!) : sampleText(value)}`,
         )
         .join('\n')
     case 'matrix':
-      return inOrder(answer.result)
+      return inOrder(response.result)
         .map(
           ({ metric, values = [], histograms = [] }) =>
             `${metricText(metric)} =>\n${[...values.map(sampleText), ...histograms.map(histogramText)].join('\n')}`,
         )
         .join('\n')
     case 'scalar':
-      return `scalar: ${valueText(answer.result[1])} @[${formatFloatF(answer.result[0])}]`
+      return `scalar: ${valueText(response.result[1])} @[${formatFloatF(response.result[0])}]`
     case 'string':
-      return answer.result[1]
+      return response.result[1]
   }
 }
 
@@ -177,23 +177,23 @@ function jsonText(kind: QueryRequest['kind'], data: unknown): string {
   return escapeJson(JSON.stringify(value))
 }
 
-function plainResult(answer: Result): unknown {
-  switch (answer.resultType) {
+function plainResult(response: Result): unknown {
+  switch (response.resultType) {
     case 'vector':
-      return answer.result.map(({ metric, value, histogram }) => ({
+      return response.result.map(({ metric, value, histogram }) => ({
         metric: sortedMetric(metric),
         ...(value === undefined ? { histogram: plainHistogram(histogram!) } : { value: plainSample(value) }),
       }))
     case 'matrix':
-      return answer.result.map(({ metric, values = [], histograms = [] }) => ({
+      return response.result.map(({ metric, values = [], histograms = [] }) => ({
         metric: sortedMetric(metric),
         ...((values.length > 0 || histograms.length === 0) && { values: values.map(plainSample) }),
         ...(histograms.length > 0 && { histograms: histograms.map(plainHistogram) }),
       }))
     case 'scalar':
-      return plainSample(answer.result)
+      return plainSample(response.result)
     case 'string':
-      return answer.result
+      return response.result
   }
 }
 

@@ -165,7 +165,7 @@ class GroupTest {
       const groups = this.#loadGroups(storage)
       if (groups === null) return this.#errors
       if (!(await this.#evaluate(groups, storage, startMs))) return this.#errors
-      for (const test of this.#test.promql_expr_test) await this.#compareAnswer(test, startMs, storage.query)
+      for (const test of this.#test.promql_expr_test) await this.#compareResponse(test, startMs, storage.query)
       return this.#errors
     } finally {
       storage.close()
@@ -283,7 +283,7 @@ class GroupTest {
     }
   }
 
-  async #compareAnswer(test: ExprTest, startMs: number, query: QueryFunction): Promise<void> {
+  async #compareResponse(test: ExprTest, startMs: number, query: QueryFunction): Promise<void> {
     const head = `    expr: ${quote(test.expr)}, time: ${printDuration(test.eval_time)},`
     const got: Sample[] = []
     try {

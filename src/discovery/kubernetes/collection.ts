@@ -149,7 +149,7 @@ export class Collection<T> {
     let next = ''
     let version = ''
     do {
-      const answer = await client.request({
+      const response = await client.request({
         method: 'GET',
         url: this.#url({ limit: String(pageObjects), continue: next }),
         headers: this.#headers('PartialObjectMetadataList'),
@@ -157,8 +157,8 @@ export class Collection<T> {
         bodyBytesMax: 0,
         signal: this.#stopped.signal,
       })
-      const text = new TextDecoder().decode(answer.body)
-      if (answer.status !== 200) throw refusal(answer.status, text)
+      const text = new TextDecoder().decode(response.body)
+      if (response.status !== 200) throw refusal(response.status, text)
       const list = parseJsonText(text) as RawList
       for (const raw of list.items ?? []) seen.add(this.#put(raw))
       next = list.metadata?.continue ?? ''
@@ -196,7 +196,7 @@ export class Collection<T> {
     })
     signal.addEventListener('abort', stop)
     try {
-      const answer = await client.request({
+      const response = await client.request({
         method: 'GET',
         url: this.#url({
           watch: 'true',
@@ -211,7 +211,7 @@ export class Collection<T> {
         signal: ended.signal,
         into,
       })
-      if (wrong === null && answer.status !== 200) wrong = refusal(answer.status, lines.rest())
+      if (wrong === null && response.status !== 200) wrong = refusal(response.status, lines.rest())
     } catch (thrown) {
       wrong ??= thrown
     } finally {

@@ -5,7 +5,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { cloudHttpClientOptions, type HttpClientOptions, type TlsOptions } from '../../model/http-options.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Http, HttpAnswer, HttpClient, HttpRequest } from '../../ports/http.ts'
+import type { Http, HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
 import type { Programs } from '../../ports/programs.ts'
 
 /** A user's `exec` section. Source: client-go plugin/pkg/client/auth/exec. */
@@ -55,7 +55,7 @@ export class LoginClient implements HttpClient {
     this.#refreshToken = login.kind === 'oidc' ? login.refreshToken : ''
   }
 
-  async request(request: HttpRequest): Promise<HttpAnswer> {
+  async request(request: HttpRequest): Promise<HttpResponse> {
     if (this.#ports.clock.nowMs() > this.#expiresMs - marginMs) this.#credentials = null
     const asked = (this.#credentials ??= this.#logIn())
     let credentials: Credentials
@@ -67,9 +67,9 @@ export class LoginClient implements HttpClient {
     }
     const { token } = credentials
     const headers = { ...request.headers, ...(token !== '' && { authorization: `Bearer ${token}` }) }
-    const answer = await this.#clientWith(credentials).request({ ...request, headers })
-    if (answer.status === 401 && this.#credentials === asked) this.#credentials = null
-    return answer
+    const response = await this.#clientWith(credentials).request({ ...request, headers })
+    if (response.status === 401 && this.#credentials === asked) this.#credentials = null
+    return response
   }
 
   async close(): Promise<void> {
@@ -112,16 +112,16 @@ export class LoginClient implements HttpClient {
         url: `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`,
       })
       const form = new URLSearchParams({ grant_type: 'refresh_token', refresh_token: this.#refreshToken })
-      const answer = await read({
+      const response = await read({
         method: 'POST',
         url,
         headers: { 'content-type': 'application/x-www-form-urlencoded' },
         body: new TextEncoder().encode(form.toString()),
       })
-      const token = answer['id_token'] ?? ''
+      const token = response['id_token'] ?? ''
       if (token === '') throw refused('the provider gave no id_token')
       // a provider may accept each refresh token only once and return the next one
-      this.#refreshToken = answer['refresh_token'] ?? this.#refreshToken
+      this.#refreshToken = response['refresh_token'] ?? this.#refreshToken
       return good(token)
     } finally {
       void client.close()

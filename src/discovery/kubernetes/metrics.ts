@@ -62,9 +62,9 @@ export function countedClient(client: HttpClient, clock: Clock, { requests, late
       const startMs = clock.monotonicMs()
       let status = '<error>'
       try {
-        const answer = await client.request(request)
-        status = String(answer.status)
-        return answer
+        const response = await client.request(request)
+        status = String(response.status)
+        return response
       } catch (thrown) {
         const begun = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
         if (typeof begun === 'number') status = String(begun)

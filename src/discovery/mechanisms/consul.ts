@@ -119,7 +119,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
   ): Promise<{ value: T; index: number }> => {
     const token = tokenOf()
     const query = new URLSearchParams([...own, ...parameters].filter(([, value]) => value !== '')).toString()
-    const answer = await client.request({
+    const response = await client.request({
       method: 'GET',
       url: `${base}/${path}${query === '' ? '' : `?${query}`}`,
       headers: { 'user-agent': ports.userAgent, ...(token !== '' && { 'x-consul-token': token }) },
@@ -128,10 +128,10 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
       unixSocket,
       signal,
     })
-    const text = new TextDecoder().decode(answer.body)
-    if (answer.status !== 200)
-      throw new PromhiveError('DISCOVERY', `Unexpected response code: ${answer.status} (${text.slice(0, 500).trim()})`)
-    return { value: parseJsonText(text) as T, index: Number(answer.headers['x-consul-index'] ?? 0) }
+    const text = new TextDecoder().decode(response.body)
+    if (response.status !== 200)
+      throw new PromhiveError('DISCOVERY', `Unexpected response code: ${response.status} (${text.slice(0, 500).trim()})`)
+    return { value: parseJsonText(text) as T, index: Number(response.headers['x-consul-index'] ?? 0) }
   }
 
   /** Repeats a request until stopped, at most once per refresh interval, and calls `changed` for new answers. */
@@ -157,12 +157,12 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
           ...more,
         ]
         if (options.allowStale) parameters.push(['stale', 'true'])
-        const answer = await ask<T>(path, parameters, signal)
+        const response = await ask<T>(path, parameters, signal)
         if (signal.aborted) return
         trouble(path, '')
         // a lower index means that the server has restarted
-        if (answer.index !== index || index === 0) changed(answer.value)
-        index = answer.index < index ? 0 : answer.index
+        if (response.index !== index || index === 0) changed(response.value)
+        index = response.index < index ? 0 : response.index
       } catch (thrown) {
         if (signal.aborted) return
         metrics.consulFailures.inc()

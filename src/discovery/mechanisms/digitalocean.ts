@@ -62,9 +62,9 @@ function open(options: DigitaloceanDiscovery, config: string, ports: DiscoveryPo
 async function pages<T>(api: Api, what: string): Promise<T[]> {
   const found: T[] = []
   for (let page = 1; ; page++) {
-    const answer: Page & Readonly<Record<string, unknown>> = await api.json(`${base}/${what}?page=${page}&per_page=200`)
-    appendAll(found, listIn<T>(answer, what))
-    if ((answer.links?.pages?.next ?? '') === '') return found
+    const response: Page & Readonly<Record<string, unknown>> = await api.json(`${base}/${what}?page=${page}&per_page=200`)
+    appendAll(found, listIn<T>(response, what))
+    if ((response.links?.pages?.next ?? '') === '') return found
   }
 }
 

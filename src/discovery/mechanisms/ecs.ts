@@ -111,8 +111,8 @@ function askEc2(api: Api, account: AwsAccount, action: string, ids: Readonly<Rec
 async function machinesOf(api: Api, account: AwsAccount, instances: readonly Instance[]): Promise<Map<string, Machine>> {
   const machines = new Map<string, Machine>()
   for (const batch of chunks([...new Set(instances.flatMap(({ ec2InstanceId }) => ec2InstanceId ?? []))], 100)) {
-    const answer = await askEc2(api, account, 'DescribeInstances', numbered('InstanceId', batch))
-    const reservations = answer.get('reservationSet').all('item')
+    const response = await askEc2(api, account, 'DescribeInstances', numbered('InstanceId', batch))
+    const reservations = response.get('reservationSet').all('item')
     for (const machine of reservations.flatMap((one) => one.get('instancesSet').all('item'))) {
       const text = (name: string): string => machine.get(name).text
       const tags = xmlTags(machine.get('tagSet').all('item'), 'key', 'value')
@@ -133,8 +133,8 @@ async function publicIpsOf(api: Api, account: AwsAccount, tasks: readonly Task[]
   const ids = tasks.map((task) => interfaceOf(task)?.get('networkInterfaceId') ?? '').filter((id) => id !== '')
   const found = new Map<string, string>()
   for (const batch of chunks(ids, 100)) {
-    const answer = await askEc2(api, account, 'DescribeNetworkInterfaces', numbered('NetworkInterfaceId', batch))
-    for (const one of answer.get('networkInterfaceSet').all('item'))
+    const response = await askEc2(api, account, 'DescribeNetworkInterfaces', numbered('NetworkInterfaceId', batch))
+    for (const one of response.get('networkInterfaceSet').all('item'))
       found.set(one.get('networkInterfaceId').text, one.get('association', 'publicIp').text)
   }
   return found

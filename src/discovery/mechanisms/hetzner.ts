@@ -54,9 +54,9 @@ function open(options: HetznerDiscovery, config: string, ports: DiscoveryPorts):
 async function pages<T>(api: Api, what: string, query = ''): Promise<T[]> {
   const found: T[] = []
   for (let page: number | null = 1; page !== null;) {
-    const answer: Page & Readonly<Record<string, unknown>> = await api.json(`${cloud}/${what}?page=${page}&per_page=50${query}`)
-    appendAll(found, listIn<T>(answer, what))
-    page = answer.meta?.pagination?.next_page ?? null
+    const response: Page & Readonly<Record<string, unknown>> = await api.json(`${cloud}/${what}?page=${page}&per_page=50${query}`)
+    appendAll(found, listIn<T>(response, what))
+    page = response.meta?.pagination?.next_page ?? null
   }
   return found
 }

@@ -26,7 +26,7 @@ function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Me
   let before = 0
   const refresh = async (signal: AbortSignal): Promise<readonly TargetGroup[]> => {
     try {
-      const answer = await client.request({
+      const response = await client.request({
         method: 'GET',
         url: options.url,
         headers: {
@@ -38,12 +38,12 @@ function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Me
         bodyBytesMax: limits.configBytesMax,
         signal,
       })
-      if (answer.status !== 200) throw new PromhiveError('DISCOVERY', `server returned HTTP status ${answer.status}`)
-      const contentType = answer.headers['content-type'] ?? ''
+      if (response.status !== 200) throw new PromhiveError('DISCOVERY', `server returned HTTP status ${response.status}`)
+      const contentType = response.headers['content-type'] ?? ''
       if (!/^application\/json(;\s*charset=("utf-8"|utf-8))?$/i.test(contentType.trim())) {
         throw new PromhiveError('DISCOVERY', `unsupported content type ${JSON.stringify(contentType)}`)
       }
-      const groups = parseTargetGroups(answer.body, 'json', (i) => `${shown}:${i}`).map((group) => ({
+      const groups = parseTargetGroups(response.body, 'json', (i) => `${shown}:${i}`).map((group) => ({
         ...group,
         labels: withLabel(group.labels, '__meta_url', shown),
       }))

@@ -25,7 +25,7 @@ type Server = Readonly<{
     }>
   }> | null
 }>
-type Answer = Readonly<{ id?: string; items?: readonly Server[] | null }>
+type ApiResponse = Readonly<{ id?: string; items?: readonly Server[] | null }>
 
 const pageServers = 1000
 const ofServers = `
@@ -38,10 +38,10 @@ function open(options: IonosDiscovery, config: string, ports: DiscoveryPorts): M
   return pollingApi(options, config, ports, async (api) => {
     const targets: Labels[] = []
     for (let offset = 0; ; offset += pageServers) {
-      const answer = await api.json<Answer>(`${url}?depth=3&limit=${pageServers}&offset=${offset}`)
+      const response = await api.json<ApiResponse>(`${url}?depth=3&limit=${pageServers}&offset=${offset}`)
       // for a data center without servers, the answer has an id but no items
-      const items = answer.id === undefined ? listIn<Server>(answer, 'items') : listOf(answer.items)
-      for (const server of items) appendAll(targets, targetOf(server, answer.id, options.port))
+      const items = response.id === undefined ? listIn<Server>(response, 'items') : listOf(response.items)
+      for (const server of items) appendAll(targets, targetOf(server, response.id, options.port))
       if (items.length < pageServers) return targets
     }
   })

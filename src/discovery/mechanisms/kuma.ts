@@ -50,7 +50,7 @@ type Assignment = Readonly<{
   targets?: readonly Target[] | null
 }>
 /** The names of some fields have two spellings. */
-type Answer = Readonly<{
+type ApiResponse = Readonly<{
   versionInfo?: string
   version_info?: string
   typeUrl?: string
@@ -71,7 +71,7 @@ function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Me
   const id = options.clientId || ports.hostname
   let known: Readonly<{ version: string; nonce: string; targets: readonly Labels[] }> = { version: '', nonce: '', targets: [] }
 
-  const ask = async (api: Api): Promise<Answer | null> => {
+  const ask = async (api: Api): Promise<ApiResponse | null> => {
     const question = {
       ...(known.version !== '' && { version_info: known.version }),
       node: { id },
@@ -81,7 +81,7 @@ function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Me
     const body = new TextEncoder().encode(JSON.stringify(question))
     const headers = { 'content-type': 'application/json' }
     try {
-      return await api.json<Answer>(url.href, { method: 'POST', headers, body, timeoutMs: options.fetchTimeoutMs + marginMs })
+      return await api.json<ApiResponse>(url.href, { method: 'POST', headers, body, timeoutMs: options.fetchTimeoutMs + marginMs })
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 304) return null // not modified
       throw thrown
@@ -90,13 +90,13 @@ function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Me
   return pollingApi(options, config, ports, async (api) => {
     const started = clock.monotonicMs()
     try {
-      const answer = await ask(api)
-      if (answer === null) metrics.kumaSkippedUpdates.inc()
+      const response = await ask(api)
+      if (response === null) metrics.kumaSkippedUpdates.inc()
       else {
-        const type = answer.typeUrl ?? answer.type_url
+        const type = response.typeUrl ?? response.type_url
         if (type !== resourceType) throw new PromhiveError('DISCOVERY', `received resources of type "${type ?? ''}"`)
-        const targets = listOf(answer.resources).flatMap(targetsOf)
-        known = { version: answer.versionInfo ?? answer.version_info ?? '', nonce: answer.nonce ?? '', targets }
+        const targets = listOf(response.resources).flatMap(targetsOf)
+        known = { version: response.versionInfo ?? response.version_info ?? '', nonce: response.nonce ?? '', targets }
       }
       return known.targets
     } catch (thrown) {

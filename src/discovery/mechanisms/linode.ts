@@ -74,11 +74,11 @@ async function pages<T>(api: Api, url: string, region: string): Promise<T[]> {
   const found: T[] = []
   const headers: Record<string, string> = region === '' ? {} : { 'x-filter': JSON.stringify({ region }) }
   for (let page = 1; ; page++) {
-    const answer = await api.json<Readonly<{ data?: readonly T[] | null; pages?: number }>>(`${url}?page=${page}&page_size=500`, {
+    const response = await api.json<Readonly<{ data?: readonly T[] | null; pages?: number }>>(`${url}?page=${page}&page_size=500`, {
       headers,
     })
-    appendAll(found, listIn<T>(answer, 'data'))
-    if (page >= (answer.pages ?? 1)) return found
+    appendAll(found, listIn<T>(response, 'data'))
+    if (page >= (response.pages ?? 1)) return found
   }
 }
 

@@ -40,15 +40,15 @@ function open(options: PuppetdbDiscovery, config: string, ports: DiscoveryPorts)
   url.pathname = `${url.pathname.replace(/\/+$/, '')}/pdb/query/v4`
   const { query, port, includeParameters } = options
   return pollingApi(options, config, ports, async (api) => {
-    const answer = await api.request(url.href, {
+    const response = await api.request(url.href, {
       method: 'POST',
       headers: { accept: 'application/json', 'content-type': 'application/json' },
       body: new TextEncoder().encode(JSON.stringify({ query })),
     })
-    const type = answer.headers['content-type'] ?? ''
+    const type = response.headers['content-type'] ?? ''
     if (!/^application\/json(;\s*charset=("utf-8"|utf-8))?$/i.test(type))
       throw new PromhiveError('DISCOVERY', `unsupported content type ${type}`)
-    const resources = parseJsonText(new TextDecoder().decode(answer.body)) as readonly Resource[] | null
+    const resources = parseJsonText(new TextDecoder().decode(response.body)) as readonly Resource[] | null
     return listOf(resources).map((resource) =>
       targetLabels(
         '__meta_puppetdb_',

@@ -90,11 +90,11 @@ async function pages<T>(api: Api, url: string, name: string, parameters: readonl
   const found: T[] = []
   for (let page = 1; ; page++) {
     const query = new URLSearchParams([...parameters, ['page', String(page)]])
-    const answer = await api.request(`${url}?${query.toString()}`)
-    const body = parseJson<Readonly<Record<string, unknown>>>(answer.body, url)
+    const response = await api.request(`${url}?${query.toString()}`)
+    const body = parseJson<Readonly<Record<string, unknown>>>(response.body, url)
     const items = listIn<T>(body, name)
     appendAll(found, items)
-    const total = Number(answer.headers['x-total-count'] ?? body['total_count'] ?? 0)
+    const total = Number(response.headers['x-total-count'] ?? body['total_count'] ?? 0)
     if (items.length === 0 || found.length >= total) return found
   }
 }

@@ -52,13 +52,13 @@ function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): 
   const http = { followRedirects: true, enableHttp2: false, ...(tls !== null && { tls }) }
   const address = (id: string): string => `${id}.${dnsSuffix}:${port}`
   return pollingApi({ ...options, http }, config, ports, async (api) => {
-    const answer = await api.json<unknown>(url)
+    const response = await api.json<unknown>(url)
     if (role === 'cn') {
-      return listIn<Node>(answer, 'cns').map((node) =>
+      return listIn<Node>(response, 'cns').map((node) =>
         targetLabels('__meta_triton_', address(node.server_uuid), fieldsOf(node, 'server_uuid:machine_id server_hostname:machine_alias')),
       )
     }
-    return listIn<Container>(answer, 'containers').map((container) =>
+    return listIn<Container>(response, 'containers').map((container) =>
       targetLabels('__meta_triton_', address(container.vm_uuid), fieldsOf(container, ofContainers), { groups: listed(container.groups) }),
     )
   })

@@ -77,8 +77,8 @@ const structs = (value: Value): readonly Struct[] => (Array.isArray(value) ? (va
 async function call(api: Api, url: string, method: string, parameters: readonly Value[]): Promise<Value> {
   const params = parameters.map((value) => `<param>${printed(value)}</param>`).join('')
   const body = `<?xml version="1.0" encoding="UTF-8"?><methodCall><methodName>${method}</methodName><params>${params}</params></methodCall>`
-  const answer = await api.request(url, { method: 'POST', headers: { 'content-type': 'text/xml' }, body: new TextEncoder().encode(body) })
-  const root = readXml(answer.body, 'methodResponse')
+  const response = await api.request(url, { method: 'POST', headers: { 'content-type': 'text/xml' }, body: new TextEncoder().encode(body) })
+  const root = readXml(response.body, 'methodResponse')
   const fault = root.get('fault', 'value')
   if (fault.exists) throw new PromhiveError('DISCOVERY', `${method}: ${textOf((read(fault) as Struct)['faultString'])}`)
   return read(root.get('params', 'param', 'value'))

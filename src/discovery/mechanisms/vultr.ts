@@ -15,7 +15,7 @@ type VultrDiscovery = OptionsOf<typeof section>
 export const vultrDiscovery = { ...section, open }
 
 type Instance = Readonly<{ main_ip?: string; features?: readonly string[] | null; tags?: readonly string[] | null }>
-type Answer = Readonly<{ instances?: readonly Instance[] | null; meta?: Readonly<{ links?: Readonly<{ next?: string }> }> }>
+type ApiResponse = Readonly<{ instances?: readonly Instance[] | null; meta?: Readonly<{ links?: Readonly<{ next?: string }> }> }>
 
 const url = 'https://api.vultr.com/v2/instances?per_page=100'
 
@@ -24,9 +24,9 @@ function open(options: VultrDiscovery, config: string, ports: DiscoveryPorts): M
     const targets: Labels[] = []
     let cursor = ''
     do {
-      const answer: Answer = await api.json(cursor === '' ? url : `${url}&cursor=${encodeURIComponent(cursor)}`)
-      for (const instance of listIn<Instance>(answer, 'instances')) targets.push(targetOf(instance, options.port))
-      cursor = answer.meta?.links?.next ?? ''
+      const response: ApiResponse = await api.json(cursor === '' ? url : `${url}&cursor=${encodeURIComponent(cursor)}`)
+      for (const instance of listIn<Instance>(response, 'instances')) targets.push(targetOf(instance, options.port))
+      cursor = response.meta?.links?.next ?? ''
     } while (cursor !== '')
     return targets
   })

@@ -21,7 +21,7 @@ const newsNumber = 0xffffffff
 const pingNumber = 0xfffffffe
 const dialMs = 5_000
 
-type Waiting = Readonly<{ number: number; resolve: (answer: ByteReader | null) => void; reject: (why: PromhiveError) => void }>
+type Waiting = Readonly<{ number: number; resolve: (response: ByteReader | null) => void; reject: (why: PromhiveError) => void }>
 
 export class ZookeeperConnection {
   readonly #stream: Stream
@@ -78,10 +78,10 @@ export class ZookeeperConnection {
     buffer(hello, new Uint8Array(16)) // session password
     hello.u8(0) // not read-only: the server must be in contact with the others
     await this.#stream.write(framed(hello))
-    const answer = await this.#frame()
-    if (answer === null) throw new PromhiveError('UNAVAILABLE', 'EOF')
-    answer.u32be()
-    const grantedMs = answer.u32be()
+    const response = await this.#frame()
+    if (response === null) throw new PromhiveError('UNAVAILABLE', 'EOF')
+    response.u32be()
+    const grantedMs = response.u32be()
     if (grantedMs === 0) throw new PromhiveError('UNAVAILABLE', 'no session was granted')
     this.#silenceMs = grantedMs
     this.#heardMs = this.#clock.monotonicMs()
@@ -91,13 +91,13 @@ export class ZookeeperConnection {
 
   /** Null if the node does not exist; then it is not watched. */
   async data(path: string): Promise<Uint8Array | null> {
-    const answer = await this.#ask(operations.getData, path)
-    return answer === null ? null : bytesOf(answer)
+    const response = await this.#ask(operations.getData, path)
+    return response === null ? null : bytesOf(response)
   }
 
   async children(path: string): Promise<string[] | null> {
-    const answer = await this.#ask(operations.getChildren, path)
-    return answer === null ? null : Array.from({ length: answer.u32be() }, () => utf8Text(bytesOf(answer)))
+    const response = await this.#ask(operations.getChildren, path)
+    return response === null ? null : Array.from({ length: response.u32be() }, () => utf8Text(bytesOf(response)))
   }
 
   /** Also watches for the creation of the node. */

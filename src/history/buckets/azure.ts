@@ -5,7 +5,7 @@ import { md5 } from '../../base/digests.ts'
 import type { AzureOptions } from '../../config/objstore/clouds.ts'
 import { azureTokens, type AzureIdentity } from '../../cloud/azure.ts'
 import { readXml } from '../../cloud/xml.ts'
-import type { HttpAnswer } from '../../ports/http.ts'
+import type { HttpResponse } from '../../ports/http.ts'
 import { azureSignature } from './azure-signature.ts'
 import { BucketClient } from './client.ts'
 import { aheadMsOf, loginApi, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
@@ -90,24 +90,30 @@ export class AzureBucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› azure://…`. */
-  #ask(verb: string, asked: ObjectRequest): Promise<HttpAnswer> {
+  #ask(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
-    return this.#client.run({ verb, what, request: asked, send: () => this.#send(asked), mend: (code, answer) => this.#mend(code, answer) })
+    return this.#client.run({
+      verb,
+      what,
+      request: asked,
+      send: () => this.#send(asked),
+      mend: (code, response) => this.#mend(code, response),
+    })
   }
 
-  async #mend(code: string, answer: HttpAnswer): Promise<boolean> {
+  async #mend(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'ContainerNotFound' && this.#options.createsContainer) {
       const { status } = await this.#send({ method: 'PUT', key: '', query: { restype: 'container' } })
       return status === 201 || status === 409
     }
-    if (answer.status !== 403 || this.#options.accountKey.isEmpty) return false
-    const aheadMs = aheadMsOf(answer, this.#ports.clock)
+    if (response.status !== 403 || this.#options.accountKey.isEmpty) return false
+    const aheadMs = aheadMsOf(response, this.#ports.clock)
     const isSkewed = Math.abs(aheadMs - this.#aheadMs) > skewMsMin
     if (isSkewed) this.#aheadMs = aheadMs
     return isSkewed
   }
 
-  async #send(asked: ObjectRequest): Promise<HttpAnswer> {
+  async #send(asked: ObjectRequest): Promise<HttpResponse> {
     const { method, key, headers, body } = asked
     const { url: container, account, accountKey, signedQuery } = this.#options
     const { clock, userAgent } = this.#ports

@@ -2,7 +2,7 @@
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError, type ErrorCode } from '../../base/errors.ts'
 import type { BucketTransport } from '../../config/objstore/http.ts'
-import type { HttpAnswer, HttpClient, HttpRequest } from '../../ports/http.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
 import { errorIn, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
 
 type Operation = Readonly<{
@@ -11,9 +11,9 @@ type Operation = Readonly<{
   what: string
   request: ObjectRequest
   /** Signs and sends the request. Called for each attempt. */
-  send: () => Promise<HttpAnswer>
+  send: () => Promise<HttpResponse>
   /** Tries to remove the cause of an error response. True: the request is sent again, once for each kind of error. */
-  mend: (code: string, answer: HttpAnswer) => boolean | Promise<boolean>
+  mend: (code: string, response: HttpResponse) => boolean | Promise<boolean>
 }>
 
 /** An upload gets time for its body at this rate, 256 kB/s, in addition to its timeout. */
@@ -38,7 +38,7 @@ export class BucketClient {
   }
 
   /** Makes one attempt. */
-  async request(request: HttpRequest): Promise<HttpAnswer> {
+  async request(request: HttpRequest): Promise<HttpResponse> {
     const { retries, trace } = this.#transport
     const { clock, logger } = this.#ports
     await this.#acquire(request.signal)
@@ -50,9 +50,9 @@ export class BucketClient {
     }
     try {
       if (request.signal?.aborted === true) throw new PromhiveError('QUERY_CANCELED', 'context canceled')
-      const answer = await this.#client.request({ ...request, timeoutMs: retries.attemptTimeoutMs || timeoutOf(request) })
-      log({ status: answer.status, requestId: answer.headers['x-amz-request-id'] ?? '' })
-      return answer
+      const response = await this.#client.request({ ...request, timeoutMs: retries.attemptTimeoutMs || timeoutOf(request) })
+      log({ status: response.status, requestId: response.headers['x-amz-request-id'] ?? '' })
+      return response
     } catch (thrown) {
       log({ err: messageOf(thrown) })
       throw thrown
@@ -62,7 +62,7 @@ export class BucketClient {
   }
 
   /** Resolves to a successful response, or to the 404 for an object that was to be removed. Throws as a Bucket does. */
-  async run({ verb, what, request, send, mend }: Operation): Promise<HttpAnswer> {
+  async run({ verb, what, request, send, mend }: Operation): Promise<HttpResponse> {
     const { clock } = this.#ports
     const { readAttempts, writeAttempts, delayMs, delayMsMax, attemptTimeoutMs } = this.#transport.retries
     const attempts = request.method === 'GET' ? readAttempts : writeAttempts
@@ -71,15 +71,15 @@ export class BucketClient {
     for (let attempt = 1; ;) {
       let failure: Failure
       try {
-        const answer = await send()
-        const { status } = answer
-        if ((status >= 200 && status <= 299) || (status === 404 && verb === 'remove')) return answer
-        const { code } = errorIn(answer)
-        if (!mended.has(`${status} ${code}`) && (await mend(code, answer))) {
+        const response = await send()
+        const { status } = response
+        if ((status >= 200 && status <= 299) || (status === 404 && verb === 'remove')) return response
+        const { code } = errorIn(response)
+        if (!mended.has(`${status} ${code}`) && (await mend(code, response))) {
           mended.add(`${status} ${code}`)
           continue
         }
-        failure = failureOfResponse(answer, verb)
+        failure = failureOfResponse(response, verb)
       } catch (thrown) {
         failure = failureOfTransport(thrown)
       }
@@ -149,9 +149,9 @@ export function refusesCredentials(status: number, code: string): boolean {
   return status === 401 || status === 403 || credentialCodes.test(code)
 }
 
-function failureOfResponse(answer: HttpAnswer, verb: string): Failure {
-  const { status } = answer
-  const { code, message } = errorIn(answer)
+function failureOfResponse(response: HttpResponse, verb: string): Failure {
+  const { status } = response
+  const { code, message } = errorIn(response)
   const failure = (result: ErrorCode, why: string, isTransient = false): Failure => ({
     code: result,
     why: message === '' ? why : `${why}: ${message}`,

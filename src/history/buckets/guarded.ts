@@ -74,9 +74,9 @@ export class GuardedBucket implements Bucket {
     if (!always && trouble !== null && this.#clock.monotonicMs() - trouble.atMs < restMs) throw trouble.thrown
     this.traffic.requests[operation]++
     try {
-      const answer = await send()
+      const response = await send()
       this.#trouble = null
-      return answer
+      return response
     } catch (thrown) {
       this.traffic.failures[operation]++
       // other errors do not affect further requests: a full bucket can still be read, and one missing object says nothing about the others

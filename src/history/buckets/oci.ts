@@ -9,7 +9,7 @@ import type { OciOptions } from '../../config/objstore/oci-swift.ts'
 import { OciLogin, type OciIdentity } from '../../cloud/oci.ts'
 import { ociUrl } from '../../cloud/oci-regions.ts'
 import type { Api } from '../../cloud/api.ts'
-import type { HttpAnswer } from '../../ports/http.ts'
+import type { HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
 import {
   aheadMsOf,
@@ -71,7 +71,7 @@ export class OciBucket implements Bucket {
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
     const { partBytes, timeoutMs } = this.#options
-    const write = (body: Uint8Array, query: Readonly<Record<string, string>>, folder?: 'u'): Promise<HttpAnswer> => {
+    const write = (body: Uint8Array, query: Readonly<Record<string, string>>, folder?: 'u'): Promise<HttpResponse> => {
       const headers = { 'content-md5': Buffer.from(md5(body)).toString('base64'), 'content-type': 'application/octet-stream' }
       return this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
     }
@@ -112,14 +112,14 @@ export class OciBucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› oci://…`. @param folder `o` has objects, `u` unfinished uploads. */
-  async #ask(verb: string, asked: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpAnswer> {
+  async #ask(verb: string, asked: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpResponse> {
     const object = asked.key === '' ? '' : `/${encodeURIComponent(this.#prefix + asked.key)}`
     const url = `${await this.#bucketUrl()}/${folder}${object}`
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
-    return this.#client.run({ verb, what, request: asked, send: () => this.#send(url, asked), mend: (_, answer) => this.#mend(answer) })
+    return this.#client.run({ verb, what, request: asked, send: () => this.#send(url, asked), mend: (_, response) => this.#mend(response) })
   }
 
-  async #send(url: string, asked: ObjectRequest): Promise<HttpAnswer> {
+  async #send(url: string, asked: ObjectRequest): Promise<HttpResponse> {
     const { method, headers, body } = asked
     const query = queryText(asked.query)
     const signed = await this.#login.headers(
@@ -138,13 +138,13 @@ export class OciBucket implements Bucket {
       const region = this.#region || (await this.#login.region(this.#logins))
       const service = `${ociUrl('objectstorage', region, this.#ports.environment)}/n`
       const request = { method: 'GET', key: '' } as const
-      const send = (): Promise<HttpAnswer> => this.#send(`${service}/`, request)
+      const send = (): Promise<HttpResponse> => this.#send(`${service}/`, request)
       const { body } = await this.#client.run({
         verb: 'find',
         what: this.name,
         request,
         send,
-        mend: (_, answer) => this.#mend(answer),
+        mend: (_, response) => this.#mend(response),
       })
       const namespace = parseJsonText(new TextDecoder().decode(body)) as string
       this.#url = `${service}/${encodeURIComponent(namespace)}/b/${encodeURIComponent(this.#options.bucket)}`
@@ -152,10 +152,10 @@ export class OciBucket implements Bucket {
     return this.#url
   }
 
-  #mend(answer: HttpAnswer): boolean {
-    if (answer.status !== 401) return false
+  #mend(response: HttpResponse): boolean {
+    if (response.status !== 401) return false
     this.#login.forget()
-    const aheadMs = aheadMsOf(answer, this.#ports.clock)
+    const aheadMs = aheadMsOf(response, this.#ports.clock)
     if (Math.abs(aheadMs - this.#login.aheadMs) > skewMsMin) this.#login.aheadMs = aheadMs
     return true
   }

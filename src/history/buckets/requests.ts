@@ -6,7 +6,7 @@ import { Api } from '../../cloud/api.ts'
 import type { LoginPorts } from '../../cloud/login-ports.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Http, HttpAnswer, HttpRequest } from '../../ports/http.ts'
+import type { Http, HttpResponse, HttpRequest } from '../../ports/http.ts'
 import type { Bucket, BucketObject, ByteRange } from './bucket.ts'
 
 /** A request to the service that has the bucket. */
@@ -27,7 +27,7 @@ export type BucketPorts = LoginPorts & Readonly<{ http: Http; userAgent: string;
 /** Longest wait for a part of an object: a query waits for it, and a quick error is better than a late one. */
 export const readTimeoutMs = 15_000
 /** Largest answer, except for objects whose size is known. */
-export const answerBytesMax = 16 << 20
+export const responseBytesMax = 16 << 20
 const loginTimeoutMs = 10_000
 
 /** The request as the HTTP port takes it. @param query after `?`; '' = none. */
@@ -43,7 +43,7 @@ export function requestTo(
     headers,
     ...(body !== undefined && { body }),
     timeoutMs,
-    bodyBytesMax: Math.max(bytesMax, answerBytesMax),
+    bodyBytesMax: Math.max(bytesMax, responseBytesMax),
     compression: false,
     // each of these requests may be repeated safely: a repeated one creates the same object again
     repeatable: true,
@@ -73,13 +73,13 @@ export function loginApi({ http, clock, userAgent }: BucketPorts, options: HttpC
 }
 
 /** How far the clock of a service is ahead of this machine's: services refuse signatures that are minutes off. */
-export function aheadMsOf({ headers }: HttpAnswer, clock: Clock): number {
+export function aheadMsOf({ headers }: HttpResponse, clock: Clock): number {
   const theirs = Date.parse(headers['date'] ?? '')
   return Number.isFinite(theirs) ? theirs - clock.nowMs() : 0
 }
 
 /** The details of an error response; '' for those that it lacks. */
-export function errorIn({ body }: HttpAnswer): { code: string; message: string; region: string } {
+export function errorIn({ body }: HttpResponse): { code: string; message: string; region: string } {
   const text = new TextDecoder().decode(body.subarray(0, 4096))
   // Oracle answers in JSON, the others in XML
   const member = (name: string): string =>

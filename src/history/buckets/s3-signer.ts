@@ -5,7 +5,7 @@ import { signRequest, unsignedPayload, type AwsCredentials } from '../../base/si
 import type { S3Options } from '../../config/objstore/s3.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import type { Api } from '../../cloud/api.ts'
-import type { HttpAnswer } from '../../ports/http.ts'
+import type { HttpResponse } from '../../ports/http.ts'
 import { refusesCredentials, type BucketClient } from './client.ts'
 import { aheadMsOf, errorIn, loginApi, requestTo, type BucketPorts } from './requests.ts'
 
@@ -67,18 +67,18 @@ export class S3Signer {
   }
 
   /** Returns whether the request may succeed if it is signed again. */
-  async mend(code: string, answer: HttpAnswer): Promise<boolean> {
+  async mend(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'RequestTimeTooSkewed') {
-      this.#aheadMs = aheadMsOf(answer, this.#ports.clock)
+      this.#aheadMs = aheadMsOf(response, this.#ports.clock)
       return true
     }
     const { region: configured, accessKey } = this.#options.account
-    const named = answer.headers['x-amz-bucket-region'] || errorIn(answer).region
+    const named = response.headers['x-amz-bucket-region'] || errorIn(response).region
     if (wrongRegionCodes.test(code)) {
       this.#moveTo(configured || named || (await this.#locate()))
       return true
     }
-    if (!refusesCredentials(answer.status, code)) return false
+    if (!refusesCredentials(response.status, code)) return false
     this.#account.forget()
     // some services report a wrong region as wrong credentials
     const region = configured === '' ? named || (code === 'SignatureDoesNotMatch' ? await this.#locate() : '') : ''
@@ -97,9 +97,9 @@ export class S3Signer {
   async #locate(): Promise<string> {
     const request = { method: 'GET', key: '' } as const
     const headers = await this.sign({ ...request, url: `${this.url}?location=`, headers: {}, body: undefined }, defaultRegion)
-    const answer = await this.#client.request(requestTo(this.url, 'location=', headers, request))
-    const location = /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(answer.body))?.[1]?.trim() ?? ''
-    return location === 'EU' ? 'eu-west-1' : location || errorIn(answer).region || defaultRegion
+    const response = await this.#client.request(requestTo(this.url, 'location=', headers, request))
+    const location = /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body))?.[1]?.trim() ?? ''
+    return location === 'EU' ? 'eu-west-1' : location || errorIn(response).region || defaultRegion
   }
 }
 

@@ -5,7 +5,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { md5 } from '../../base/digests.ts'
 import type { S3Options } from '../../config/objstore/s3.ts'
 import { readXml } from '../../cloud/xml.ts'
-import type { HttpAnswer } from '../../ports/http.ts'
+import type { HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
 import { completed, errorIn, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
@@ -30,7 +30,7 @@ export type S3Dialect = Readonly<{
   /** Headers with the checksum of a body, which the service verifies. */
   checksumHeaders: (body: Uint8Array) => Readonly<Record<string, string>>
   sign: (request: UnsignedRequest) => Promise<Record<string, string>>
-  mend: (code: string, answer: HttpAnswer) => boolean | Promise<boolean>
+  mend: (code: string, response: HttpResponse) => boolean | Promise<boolean>
 }>
 
 export class S3Bucket implements Bucket {
@@ -99,8 +99,8 @@ export class S3Bucket implements Bucket {
         const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
         const query = { partNumber: String(number), uploadId }
         const partHeaders = { ...contentHeaders, ...checksumHeaders(body) }
-        const answer = await this.#ask('write', { method: 'PUT', key, query, headers: partHeaders, body, signal, timeoutMs })
-        const tag = answer.headers['etag'] ?? ''
+        const response = await this.#ask('write', { method: 'PUT', key, query, headers: partHeaders, body, signal, timeoutMs })
+        const tag = response.headers['etag'] ?? ''
         parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${tag}</ETag></Part>`)
       }
       const body = utf8Bytes(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`)
@@ -114,22 +114,22 @@ export class S3Bucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› s3://…`. */
-  #ask(verb: string, asked: ObjectRequest): Promise<HttpAnswer> {
+  #ask(verb: string, asked: ObjectRequest): Promise<HttpResponse> {
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
     const { client, mend } = this.#dialect
     return client.run({ verb, what, request: asked, send: () => this.#send(asked), mend })
   }
 
-  async #send(asked: ObjectRequest): Promise<HttpAnswer> {
+  async #send(asked: ObjectRequest): Promise<HttpResponse> {
     const { method, key, headers = {}, body } = asked
     const { url: bucket, sign, client } = this.#dialect
     const url = bucket() + (key === '' ? '' : (this.#prefix + key).split('/').map(encodeURIComponent).join('/'))
     const query = queryText(asked.query)
     const signed = await sign({ method, url: query === '' ? url : `${url}?${query}`, headers, body })
-    const answer = await client.request(requestTo(url, query, signed, asked))
+    const response = await client.request(requestTo(url, query, signed, asked))
     // completing an upload takes long, so its status is sent first, and an error is only in the body
-    const hasFailed = method === 'POST' && answer.status === 200 && errorIn(answer).code !== ''
-    return hasFailed ? { ...answer, status: 500 } : answer
+    const hasFailed = method === 'POST' && response.status === 200 && errorIn(response).code !== ''
+    return hasFailed ? { ...response, status: 500 } : response
   }
 }
 
@@ -145,7 +145,7 @@ export function s3Bucket(options: S3Options & Readonly<{ prefix: string }>, port
     contentHeaders,
     checksumHeaders: (body) => (options.checksum === 'md5' ? { 'content-md5': base64(md5(body)) } : {}),
     sign: (request) => signer.sign(request),
-    mend: (code, answer) => signer.mend(code, answer),
+    mend: (code, response) => signer.mend(code, response),
   }
   return new S3Bucket(dialect, options.prefix)
 }

@@ -7,7 +7,7 @@ import { hexOf, md5 } from '../../base/digests.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { parseJsonText } from '../../base/text-file.ts'
 import type { SwiftOptions } from '../../config/objstore/oci-swift.ts'
-import type { HttpAnswer } from '../../ports/http.ts'
+import type { HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
 import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
@@ -89,7 +89,7 @@ export class SwiftBucket implements Bucket {
   }
 
   /** A response with the headers of an object. */
-  async #firstByte(key: string, signal?: Cancellation): Promise<HttpAnswer | 'missing' | 'empty'> {
+  async #firstByte(key: string, signal?: Cancellation): Promise<HttpResponse | 'missing' | 'empty'> {
     try {
       return await this.#ask('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
     } catch (thrown) {
@@ -151,18 +151,18 @@ export class SwiftBucket implements Bucket {
   }
 
   /** @param verb for messages: `cannot ‹verb› swift://…`. @param path container and object; default: those of the key. */
-  #ask(verb: string, asked: ObjectRequest, path?: string): Promise<HttpAnswer> {
+  #ask(verb: string, asked: ObjectRequest, path?: string): Promise<HttpResponse> {
     const { key } = asked
     const what = `${this.name}${key === '' ? '' : `/${key}`}`
     const place = path ?? `${this.#options.container}${key === '' ? '' : `/${this.#prefix}${key}`}`
-    const send = async (): Promise<HttpAnswer> => {
+    const send = async (): Promise<HttpResponse> => {
       const { url, token } = await this.#access(this.#isRefused)
       this.#isRefused = false
       const headers = { 'user-agent': this.#ports.userAgent, ...asked.headers, 'x-auth-token': token }
       return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(asked.query), headers, asked))
     }
     // tokens end early where somebody revokes them
-    const mend = (_: string, { status }: HttpAnswer): boolean => (this.#isRefused = status === 401)
+    const mend = (_: string, { status }: HttpResponse): boolean => (this.#isRefused = status === 401)
     return this.#client.run({ verb, what, request: asked, send, mend })
   }
 }

@@ -6,7 +6,7 @@ import { dirname } from 'node:path'
 import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort, type ResourceLimits, type Transferable } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Compute, RunningWorker, WorkerEntry, WorkerPort } from '../compute.ts'
-import type { ProfileAnswer, ProfileOrder } from './thread-profiler.ts'
+import type { ProfileResponse, ProfileOrder } from './thread-profiler.ts'
 
 export type NodeComputeOptions = Readonly<{
   /** Default: one for each core except one. */
@@ -22,7 +22,7 @@ export type WorkerStart = Readonly<{ thread: string; module: string; port: Messa
 /** Messages from the thread on its parent port. All others use the worker's own port. */
 export type WorkerNotice =
   | Readonly<{ kind: 'ready' }>
-  | Readonly<{ kind: 'profile'; id: number; answer: ProfileAnswer }>
+  | Readonly<{ kind: 'profile'; id: number; answer: ProfileResponse }>
   | Readonly<{ kind: 'no profile'; id: number; why: string }>
 /** Messages to the thread on this port, after its setup. */
 export type ThreadOrder = Readonly<{ kind: 'profile'; id: number; order: ProfileOrder }>
@@ -31,7 +31,7 @@ export interface NodeCompute extends Compute {
   /** Starts threads that load the program now, for workers that are started later, so that loading does not delay them. */
   prepare(entry: WorkerEntry, count: number): void
   /** Threads of running workers. `profile` rejects if the thread ends before it answers. */
-  threads(): readonly Readonly<{ name: string; profile: (order: ProfileOrder) => Promise<ProfileAnswer> }>[]
+  threads(): readonly Readonly<{ name: string; profile: (order: ProfileOrder) => Promise<ProfileResponse> }>[]
 }
 
 type Thread = {
@@ -39,7 +39,7 @@ type Thread = {
   readonly module: string
   readonly worker: Worker
   readonly port: MessagePort
-  readonly profiles: Map<number, PromiseWithResolvers<ProfileAnswer>>
+  readonly profiles: Map<number, PromiseWithResolvers<ProfileResponse>>
   why: string
   ready: boolean
   exited: boolean
@@ -87,10 +87,10 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
           name,
           async profile(order) {
             const id = ++orders
-            const answer = Promise.withResolvers<ProfileAnswer>()
-            profiles.set(id, answer)
+            const response = Promise.withResolvers<ProfileResponse>()
+            profiles.set(id, response)
             worker.postMessage({ kind: 'profile', id, order } satisfies ThreadOrder)
-            return answer.promise.finally(() => profiles.delete(id))
+            return response.promise.finally(() => profiles.delete(id))
           },
         })),
     prepare(entry, count) {

@@ -36,9 +36,9 @@ export class NameServers {
       const silent: Server[] = []
       for (const server of left) {
         try {
-          const answer = await question(server.tries[attempt]!)
+          const response = await question(server.tries[attempt]!)
           server.silentUntilMs = 0
-          return answer
+          return response
         } catch (thrown) {
           const code = codeOf(thrown)
           if (code === 'EBADNAME') throw thrown // no server would accept this name

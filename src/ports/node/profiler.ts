@@ -2,27 +2,27 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Profiler, ThreadProfile } from '../profiler.ts'
 import type { NodeCompute } from './compute.ts'
-import type { ProfileAnswer, ProfileOrder, ThreadProfiler } from './thread-profiler.ts'
+import type { ProfileResponse, ProfileOrder, ThreadProfiler } from './thread-profiler.ts'
 
 /** How long a thread may take to answer. Slower threads are left out of the profile. */
-const answerWaitMs = 10_000
+const responseWaitMs = 10_000
 
 /** Profiles the main thread and the threads of storage workers. */
 export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logger): Profiler {
   // The inspector is loaded with the first profile
   let loaded: Promise<ThreadProfiler> | null = null
-  const own = async (order: ProfileOrder): Promise<ProfileAnswer> => {
+  const own = async (order: ProfileOrder): Promise<ProfileResponse> => {
     loaded ??= import('./thread-profiler.ts').then((program) => new program.ThreadProfiler())
     return (await loaded).do(order)
   }
   let busy = ''
-  const one = async (thread: string, answer: Promise<ProfileAnswer>): Promise<ThreadProfile[]> => {
+  const one = async (thread: string, response: Promise<ProfileResponse>): Promise<ThreadProfile[]> => {
     let late: NodeJS.Timeout | undefined
     const wait = new Promise<never>((_, reject) => {
-      late = setTimeout(() => reject(new Error(`no answer within ${answerWaitMs / 1000} s`)), answerWaitMs)
+      late = setTimeout(() => reject(new Error(`no answer within ${responseWaitMs / 1000} s`)), responseWaitMs)
     })
     try {
-      return [{ thread, ...(await Promise.race([answer, wait])) }]
+      return [{ thread, ...(await Promise.race([response, wait])) }]
     } catch (thrown) {
       logger.warn({ thread, err: messageOf(thrown) }, 'A thread is not in the profile')
       return []

@@ -5,15 +5,15 @@ import { cpuSampleUs, heapSampleBytes, type ProfileNode } from '../profiler.ts'
 
 /** Orders to a thread. `watch`: samples allocations from now on, as Go programs always do. */
 export type ProfileOrder = 'watch' | 'cpu' | 'cpu end' | 'heap' | 'heap collected' | 'allocations' | 'allocations end'
-export type ProfileAnswer = Readonly<{ nodes: readonly ProfileNode[]; durationMs: number }>
+export type ProfileResponse = Readonly<{ nodes: readonly ProfileNode[]; durationMs: number }>
 
-const nothing: ProfileAnswer = { nodes: [], durationMs: 0 }
+const nothing: ProfileResponse = { nodes: [], durationMs: 0 }
 
 export class ThreadProfiler {
   #session: Session | null = null
   #watching = false
 
-  async do(order: ProfileOrder): Promise<ProfileAnswer> {
+  async do(order: ProfileOrder): Promise<ProfileResponse> {
     const session = this.#connected()
     switch (order) {
       case 'watch':
@@ -28,15 +28,15 @@ export class ThreadProfiler {
         const { profile } = await session.post('Profiler.stop')
         // While the profiler is enabled, V8 records all code that it compiles
         await session.post('Profiler.disable')
-        return cpuAnswer(profile)
+        return cpuResponse(profile)
       }
       case 'heap collected':
         await this.#watch(session)
         await session.post('HeapProfiler.collectGarbage')
-        return heapAnswer((await session.post('HeapProfiler.getSamplingProfile')).profile)
+        return heapResponse((await session.post('HeapProfiler.getSamplingProfile')).profile)
       case 'heap':
         await this.#watch(session)
-        return heapAnswer((await session.post('HeapProfiler.getSamplingProfile')).profile)
+        return heapResponse((await session.post('HeapProfiler.getSamplingProfile')).profile)
       case 'allocations':
         if (this.#watching) await session.post('HeapProfiler.stopSampling')
         this.#watching = true
@@ -50,7 +50,7 @@ export class ThreadProfiler {
         const { profile } = await session.post('HeapProfiler.stopSampling')
         this.#watching = false
         await this.#watch(session)
-        return heapAnswer(profile)
+        return heapResponse(profile)
       }
     }
   }
@@ -70,7 +70,7 @@ export class ThreadProfiler {
   }
 }
 
-function cpuAnswer({ nodes, samples = [], timeDeltas = [], startTime, endTime }: V8Profiler.Profile): ProfileAnswer {
+function cpuResponse({ nodes, samples = [], timeDeltas = [], startTime, endTime }: V8Profiler.Profile): ProfileResponse {
   const indices = new Map(nodes.map(({ id }, index) => [id, index]))
   const parents = new Int32Array(nodes.length).fill(-1)
   nodes.forEach(({ children }, index) => {
@@ -104,7 +104,7 @@ function functionOf({ functionName, url, lineNumber, columnNumber }: Runtime.Cal
 type HeapNode = Pick<V8Heap.SamplingHeapProfileNode, 'callFrame' | 'selfSize'> & Readonly<{ id: number; children: readonly HeapNode[] }>
 type HeapProfile = Readonly<{ head: HeapNode; samples: readonly Readonly<{ nodeId: number }>[] }>
 
-function heapAnswer(profile: V8Heap.SamplingHeapProfile): ProfileAnswer {
+function heapResponse(profile: V8Heap.SamplingHeapProfile): ProfileResponse {
   const { head, samples } = profile as unknown as HeapProfile
   const counts = new Map<number, number>()
   for (const { nodeId } of samples) counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1)

@@ -21,7 +21,7 @@ export async function run(start: WorkerStart, setup: Promise<unknown>, load: (ur
     profiler
       .then((mine) => mine.do(order))
       .then(
-        (answer) => tell({ kind: 'profile', id, answer }),
+        (response) => tell({ kind: 'profile', id, answer: response }),
         (thrown: unknown) => tell({ kind: 'no profile', id, why: messageOf(thrown) }),
       )
   })

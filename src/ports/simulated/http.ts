@@ -6,7 +6,7 @@ import type { Rng } from '../../base/rng.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
 import { BodyBuffer } from '../body-buffer.ts'
 import type { Clock } from '../clock.ts'
-import type { Http, HttpAnswer, HttpClient, HttpRequest } from '../http.ts'
+import type { Http, HttpResponse, HttpClient, HttpRequest } from '../http.ts'
 import { byteText, follow, requestError, requestHeaders, type Hop, type Secrets } from '../http-request.ts'
 
 /** A request as the host sees it. Names of headers are in lower case; values of repeated ones are joined with ', '. */
@@ -18,14 +18,14 @@ export type ServedRequest = Readonly<{
   /** Name of the host that sent it. */
   from: string
 }>
-export type ServedAnswer = Readonly<{
+export type ServedResponse = Readonly<{
   status: number
   headers?: Readonly<Record<string, string | readonly string[]>>
   body?: Uint8Array
   /** Sent after the body, piece by piece. If it throws, the connection breaks. */
   stream?: AsyncIterable<Uint8Array>
 }>
-export type HostHandler = (request: ServedRequest) => ServedAnswer | Promise<ServedAnswer>
+export type HostHandler = (request: ServedRequest) => ServedResponse | Promise<ServedResponse>
 
 /** Probabilities for each request, and the range of the delay in each direction. */
 export type NetworkFaults = { refused: number; resetBeforeHandler: number; lostAnswer: number; latencyMs: readonly [number, number] }
@@ -59,18 +59,18 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
       await clock.sleep(resendMs)
     }
   }
-  const deliver = async (served: ServedRequest, over: Promise<never>): Promise<ServedAnswer> => {
+  const deliver = async (served: ServedRequest, over: Promise<never>): Promise<ServedResponse> => {
     const to = served.url.host
     await clock.sleep(latencyMs())
     await passes(`${served.from} ${to}`, over)
     const handler = hosts.get(to)
     if (handler === undefined || rng.chance(faults.refused)) throw new Error(`dial tcp ${to}: connect: connection refused`)
     if (rng.chance(faults.resetBeforeHandler)) throw new Error('read: connection reset by peer')
-    const answer = await handler(served)
+    const response = await handler(served)
     await clock.sleep(latencyMs())
     await passes(`${to} ${served.from}`, over)
     if (rng.chance(faults.lostAnswer)) throw new Error('EOF')
-    return answer
+    return response
   }
 
   return {
@@ -101,7 +101,7 @@ function simulatedClient(
   options: HttpClientOptions,
   clock: Clock,
   from: string,
-  deliver: (served: ServedRequest, over: Promise<never>) => Promise<ServedAnswer>,
+  deliver: (served: ServedRequest, over: Promise<never>) => Promise<ServedResponse>,
 ): HttpClient {
   let closed = false
   const hop = async (request: HttpRequest, { method, url, body, foreign }: Hop, over: Promise<never>): Promise<Plain> => {
@@ -113,12 +113,12 @@ function simulatedClient(
         const name = list[i]!.toLowerCase()
         headers[name] = headers[name] === undefined ? list[i + 1]! : `${headers[name]}, ${list[i + 1]}`
       }
-      const answer = await Promise.race([deliver({ method, url, headers, body, from }, over), over])
+      const response = await Promise.race([deliver({ method, url, headers, body, from }, over), over])
       const plain: Record<string, string> = {}
-      for (const name in answer.headers) plain[name.toLowerCase()] = [answer.headers[name]!].flat()[0]!
+      for (const name in response.headers) plain[name.toLowerCase()] = [response.headers[name]!].flat()[0]!
       const received =
-        answer.stream === undefined ? answer.body : await Promise.race([flow(answer, request.into ?? new BodyBuffer()), over])
-      return { status: answer.status, headers: plain, body: received ?? new Uint8Array(0) }
+        response.stream === undefined ? response.body : await Promise.race([flow(response, request.into ?? new BodyBuffer()), over])
+      return { status: response.status, headers: plain, body: received ?? new Uint8Array(0) }
     } catch (thrown) {
       throw requestError(method, url.href, thrown instanceof Error ? thrown.message : String(thrown), thrown)
     }
@@ -145,20 +145,20 @@ function simulatedClient(
 
 type Plain = { status: number; headers: Record<string, string>; body: Uint8Array }
 
-async function finish(request: HttpRequest, answer: Plain): Promise<HttpAnswer> {
+async function finish(request: HttpRequest, response: Plain): Promise<HttpResponse> {
   const bytesMax = request.bodyBytesMax > 0 ? request.bodyBytesMax : limits.scrapeBodyBytesMax
-  const wireBytes = answer.body.length
-  const body = answer.headers['content-encoding']?.toLowerCase() === 'gzip' ? await gunzip(answer.body) : answer.body
-  if (body.length > bytesMax) throw new PromhiveError('TOO_LARGE', 'body size limit exceeded', { bytesMax, status: answer.status })
+  const wireBytes = response.body.length
+  const body = response.headers['content-encoding']?.toLowerCase() === 'gzip' ? await gunzip(response.body) : response.body
+  if (body.length > bytesMax) throw new PromhiveError('TOO_LARGE', 'body size limit exceeded', { bytesMax, status: response.status })
   const { into } = request
-  if (into === undefined) return { status: answer.status, headers: answer.headers, body, wireBytes }
+  if (into === undefined) return { status: response.status, headers: response.headers, body, wireBytes }
   into.clear()
   into.append(body, 0, body.length)
-  return { status: answer.status, headers: answer.headers, body: into.view(), wireBytes }
+  return { status: response.status, headers: response.headers, body: into.view(), wireBytes }
 }
 
 /** Passes a body on as it arrives, and returns what the buffer has stored. */
-async function flow({ body, stream }: ServedAnswer, into: BodyBuffer): Promise<Uint8Array> {
+async function flow({ body, stream }: ServedResponse, into: BodyBuffer): Promise<Uint8Array> {
   into.clear()
   if (body !== undefined) into.append(body, 0, body.length)
   for await (const piece of stream!) into.append(piece, 0, piece.length)

@@ -25,7 +25,7 @@ import {
   type PeerView,
 } from '../../../protocols/bus/peer-message.ts'
 import { decodeTable, logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
+import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
 import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
@@ -37,7 +37,7 @@ import { handOver } from '../../../actors/hive/hand-over.ts'
 import { HiveHolders } from '../../../actors/hive/hive-holders.ts'
 import { HiveLog } from '../../../actors/hive/hive-log.ts'
 import { LogChanges } from '../../../actors/hive/log-changes.ts'
-import { PeerAnswers, type PeerAnswersDependencies } from '../../../actors/hive/peer-answers.ts'
+import { PeerResponder, type PeerResponderDependencies } from '../../../actors/hive/peer-responder.ts'
 import { Peers } from '../../../actors/hive/peers.ts'
 import { HiveRemoteWrite } from '../../../actors/hive/remote-write.ts'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
@@ -103,7 +103,7 @@ export class MemberStorage implements HivePart {
   #received: ReceivedRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
-  #answers: PeerAnswers | null = null
+  #responder: PeerResponder | null = null
   #fetcher: ReplicaFetcher | null = null
   #brought: BroughtBlocks | null = null
   #trimming: Trimming | null = null
@@ -307,18 +307,18 @@ export class MemberStorage implements HivePart {
     membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
     this.#hints = new HintSender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) replicas.renew(shard)
-    const baseOf: PeerAnswersDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
+    const baseOf: PeerResponderDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
     const onPlaced = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
-    const sentOf: PeerAnswersDependencies['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
-    const bring: PeerAnswersDependencies['bring'] = async (files, from) => {
+    const sentOf: PeerResponderDependencies['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
+    const bring: PeerResponderDependencies['bring'] = async (files, from) => {
       await fetcher.bring(from, broughtTransferId, files)
       await onPlaced()
     }
-    const obey: PeerAnswersDependencies['obey'] = (order) => this.obey(order)
+    const obey: PeerResponderDependencies['obey'] = (order) => this.obey(order)
     const recordsSpooled = (): number => this.recordsSpooled
-    const answers = new PeerAnswers({ ...this.#deps, workers, replicas, own, obey, recordsSpooled, baseOf, sentOf, bring })
-    this.#answers = answers
-    this.#brought = new BroughtBlocks({ ...this.#deps, peers, give: (...given) => answers.give(...given), onPlaced })
+    const responder = new PeerResponder({ ...this.#deps, workers, replicas, own, obey, recordsSpooled, baseOf, sentOf, bring })
+    this.#responder = responder
+    this.#brought = new BroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced })
     const needs = (): [number, number][] =>
       membership.table.rows.flatMap((_, shard) => {
         const needed = workers.holds(shard) ? this.#log.needed(shard) : undefined
@@ -371,7 +371,7 @@ export class MemberStorage implements HivePart {
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */
   collectWindow(window: Readonly<{ startMs: number; endMs: number }>, directory: string): Promise<string[]> {
-    return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, fetcher: this.#fetcher!, own: this.#answers! })
+    return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, fetcher: this.#fetcher!, own: this.#responder! })
   }
 
   /** The path and handler for requests of other nodes. */
@@ -383,15 +383,15 @@ export class MemberStorage implements HivePart {
   }
 
   /** Answers another node, which must send the hive's secret. */
-  async answer(secret: string, body: Uint8Array, gone: Cancellation): Promise<Readonly<{ status: number; body: Uint8Array }>> {
+  async respond(secret: string, body: Uint8Array, gone: Cancellation): Promise<Readonly<{ status: number; body: Uint8Array }>> {
     try {
       const given = utf8Bytes(secret)
       const wanted = utf8Bytes(this.#deps.membership.table.secret)
       if (given.length !== wanted.length || !timingSafeEqual(given, wanted))
         return { status: 403, body: utf8Bytes('this is for nodes of the hive') }
-      const answers = this.#answers
-      if (answers === null) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
-      return { status: 200, body: encodePeerMessage(await answers.answer(decodePeerMessage(body) as PeerRequest, gone)) }
+      const responder = this.#responder
+      if (responder === null) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
+      return { status: 200, body: encodePeerMessage(await responder.respond(decodePeerMessage(body) as PeerRequest, gone)) }
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError))
         this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
@@ -403,14 +403,14 @@ export class MemberStorage implements HivePart {
     const gone = new Cancel()
     response.once('close', () => gone.cancel())
     const body = await readBody(request, requestBytesMax).catch(() => null)
-    const answer =
+    const reply =
       body === null
         ? { status: 413, body: utf8Bytes('the request is too large') }
-        : await this.answer(String(request.headers[peerSecretHeader] ?? ''), body.bytes, gone)
+        : await this.respond(String(request.headers[peerSecretHeader] ?? ''), body.bytes, gone)
     body?.release()
     if (gone.aborted) return
-    response.writeHead(answer.status, { 'content-type': 'application/octet-stream', 'content-length': answer.body.length })
-    response.end(answer.body)
+    response.writeHead(reply.status, { 'content-type': 'application/octet-stream', 'content-length': reply.body.length })
+    response.end(reply.body)
   }
 
   refusal(): string | null {

@@ -17,8 +17,8 @@ export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembersh
 
 const itemsInPiece = 200
 
-/** Merges the answers of all nodes. */
-type Combine = (answers: readonly (readonly unknown[])[]) => readonly unknown[]
+/** Merges the responses of all nodes. */
+type Combine = (responses: readonly (readonly unknown[])[]) => readonly unknown[]
 const together: Readonly<Record<string, Combine>> = {
   [channels.activeTargets.name]: targetsOfAll,
   [channels.scrapeNow.name]: targetsOfAll,
@@ -26,24 +26,24 @@ const together: Readonly<Record<string, Combine>> = {
   [channels.evaluateNow.name]: groupsOfAll,
   [channels.pauseTargets.name]: targetsOfAll,
   [channels.pauseGroup.name]: groupsOfAll,
-  [channels.pauses.name]: (answers) => answers.flat(),
-  [channels.metadata.name]: (answers) => (answers as TargetMetadata[][]).flat(),
-  [channels.shardReplicas.name]: (answers) => answers.flat(),
-  [channels.historyWork.name]: (answers) => answers.flat(),
+  [channels.pauses.name]: (responses) => responses.flat(),
+  [channels.metadata.name]: (responses) => (responses as TargetMetadata[][]).flat(),
+  [channels.shardReplicas.name]: (responses) => responses.flat(),
+  [channels.historyWork.name]: (responses) => responses.flat(),
 }
 
 /** While a target moves to another node, two nodes have it: the most recent scrape is used. */
-function targetsOfAll(answers: Parameters<Combine>[0]): ActiveTarget[] {
+function targetsOfAll(responses: Parameters<Combine>[0]): ActiveTarget[] {
   return newest(
-    (answers as ActiveTarget[][]).flat(),
+    (responses as ActiveTarget[][]).flat(),
     ({ scrapePool, scrapeUrl, labels }) => `${scrapePool}\xff${scrapeUrl}\xff${labelsKey(labels)}`,
     ({ lastScrapeMs }) => lastScrapeMs,
   ).sort((a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl))
 }
 
-function groupsOfAll(answers: Parameters<Combine>[0]): RuleGroupStatus[] {
+function groupsOfAll(responses: Parameters<Combine>[0]): RuleGroupStatus[] {
   return newest(
-    (answers as RuleGroupStatus[][]).flatMap(keyed),
+    (responses as RuleGroupStatus[][]).flatMap(keyed),
     ({ key }) => key,
     ({ group }) => group.lastEvaluationMs,
   )
@@ -87,7 +87,7 @@ export function requestEveryone({
     .filter(({ name }) => name in together)
     .map((channel) =>
       bus.subscribe(subject(membership.number, channel.name), ({ body }, reply) => {
-        const answer = async (): Promise<void> => {
+        const respond = async (): Promise<void> => {
           const items = (await request(channel as Channel<unknown, readonly unknown[]>, body)) as readonly unknown[]
           for (let i = 0; i < items.length && reply.wanted; i += itemsInPiece) {
             reply.send({ body: items.slice(i, i + itemsInPiece) })
@@ -95,7 +95,7 @@ export function requestEveryone({
           }
           reply.end()
         }
-        answer().catch((thrown: unknown) => reply.fail(thrown))
+        respond().catch((thrown: unknown) => reply.fail(thrown))
       }),
     )
   const requestOther = async <Q, A>(

@@ -8,7 +8,7 @@ import type { MetricsRegistry } from '../../base/metrics.ts'
 import { noteWork } from '../../base/work.ts'
 import { notices, type Notifications } from '../../api/prometheus/notifications.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { MonitorsStatus } from '../../../protocols/http/monitor-answers.ts'
+import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import { checksumOf, type Loaded } from './configuration.ts'
 import type { FollowedMonitors } from './monitors.ts'
 

@@ -56,12 +56,12 @@ export function labelledSeries(backend: SeriesBackend, external: () => Labels): 
       out.strings(truncated ? values.slice(0, limit) : values)
       return { data: out.parts(), truncated, warnings, infos: [] }
     }
-    const answer = await backend.listed(stored(query), signal)
-    const sets = JSON.parse(Buffer.concat(answer.data).toString()) as readonly Readonly<Record<string, string>>[]
-    releasePages(answer.data)
+    const response = await backend.listed(stored(query), signal)
+    const sets = JSON.parse(Buffer.concat(response.data).toString()) as readonly Readonly<Record<string, string>>[]
+    releasePages(response.data)
     const labelled = sets.map((set) => labelsFrom([...labelPairs(external()), ...Object.entries(set)]))
     writeLabelSets([...new Map(labelled.map((set) => [labelsKey(set), set])).values()], 0, out)
-    return { ...answer, data: out.parts() }
+    return { ...response, data: out.parts() }
   }
   return { ...backend, labelNames, labelValues, listed }
 }

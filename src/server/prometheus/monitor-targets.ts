@@ -1,5 +1,5 @@
 // Counts the targets of each resource of prometheus-operator. If there are none, finds the reason.
-import type { MonitorStatus, MonitorsStatus } from '../../../protocols/http/monitor-answers.ts'
+import type { MonitorStatus, MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import type { DroppedTarget, RelabelStep } from '../../../protocols/bus/status.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import type { KubernetesRole } from '../../discovery/kubernetes/section.ts'

@@ -110,35 +110,35 @@ export class Roles {
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>
       control.notify(discoveredAlertmanagers, { entry, groups }),
     )
-    this.#answer()
+    this.#respond()
   }
 
   /** Registers handlers for all requests and orders to this node. */
-  #answer(): void {
+  #respond(): void {
     const { control } = this
     const [scrapes, rules, notifier] = [this.#scrapes, this.#rules, this.#notifier]
-    control.answer(assignAlerting, (alerting) => (notifier.apply(alerting), null))
-    control.answer(assignGroups, async (groups) => (await rules.apply(groups), null))
-    control.answer(assignJobs, (jobs) => (scrapes.applyConfig(jobs), null))
-    control.answer(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
-    control.answer(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
-    control.answer(channels.activeTargets, () => scrapes.activeTargets())
-    control.answer(channels.droppedTargets, () => scrapes.droppedTargets())
-    control.answer(channels.droppedCounts, () => scrapes.droppedCounts())
-    control.answer(channels.scrapePools, () => scrapes.scrapePools())
-    control.answer(channels.discoveryTroubles, () => [
+    control.handle(assignAlerting, (alerting) => (notifier.apply(alerting), null))
+    control.handle(assignGroups, async (groups) => (await rules.apply(groups), null))
+    control.handle(assignJobs, (jobs) => (scrapes.applyConfig(jobs), null))
+    control.handle(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
+    control.handle(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
+    control.handle(channels.activeTargets, () => scrapes.activeTargets())
+    control.handle(channels.droppedTargets, () => scrapes.droppedTargets())
+    control.handle(channels.droppedCounts, () => scrapes.droppedCounts())
+    control.handle(channels.scrapePools, () => scrapes.scrapePools())
+    control.handle(channels.discoveryTroubles, () => [
       ...this.#scrapeDiscovery.troubles().map((trouble) => ({ of: 'scrape' as const, ...trouble })),
       ...this.#notifyDiscovery.troubles().map((trouble) => ({ of: 'notify' as const, ...trouble })),
     ])
-    control.answer(channels.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
-    control.answer(channels.metadata, (metric) => scrapes.metadata(metric))
-    control.answer(channels.ruleGroups, () => rules.groups())
-    control.answer(channels.alertmanagers, () => notifier.alertmanagers())
-    control.answer(channels.scrapeNow, (address) => scrapes.scrapeNow(address))
-    control.answer(channels.evaluateNow, (address) => rules.evaluateNow(address))
-    control.answer(channels.pauseTargets, (order) => scrapes.pause(order))
-    control.answer(channels.pauseGroup, (order) => rules.pause(order))
-    control.answer(channels.pauses, () => this.#pauses.all())
+    control.handle(channels.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
+    control.handle(channels.metadata, (metric) => scrapes.metadata(metric))
+    control.handle(channels.ruleGroups, () => rules.groups())
+    control.handle(channels.alertmanagers, () => notifier.alertmanagers())
+    control.handle(channels.scrapeNow, (address) => scrapes.scrapeNow(address))
+    control.handle(channels.evaluateNow, (address) => rules.evaluateNow(address))
+    control.handle(channels.pauseTargets, (order) => scrapes.pause(order))
+    control.handle(channels.pauseGroup, (order) => rules.pause(order))
+    control.handle(channels.pauses, () => this.#pauses.all())
   }
 
   /** Applies a configuration to all parts. */

@@ -1,4 +1,4 @@
-// Answers requests for series, labels, exemplars and storage statistics: asks all storage workers, and merges their answers.
+// Answers requests for series, labels, exemplars and storage statistics: asks all storage workers, and merges their responses.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -24,7 +24,7 @@ import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
 import {
   operations,
-  type LatestAnswer,
+  type LatestResponse,
   type Operation,
   type SelectRequest,
   type SeriesHolders,
@@ -91,8 +91,8 @@ export function seriesBackend(
       return { ...mergeLatest(await whole(holders, operations.latest, query, signal)), warnings: [] }
     },
     async samples(query, signal) {
-      const answers = await whole(holders, operations.samples, query, signal)
-      return answers.flat().sort((a, b) => compareLabels(a.labels, b.labels))
+      const responses = await whole(holders, operations.samples, query, signal)
+      return responses.flat().sort((a, b) => compareLabels(a.labels, b.labels))
     },
     async chunks(query, signal) {
       return (await whole(holders, operations.chunks, query, signal)).flat()
@@ -111,13 +111,13 @@ async function partly<Q, A>(
   signal?: Cancellation,
 ): Promise<Readonly<{ answers: A[]; warnings: string[] }>> {
   const gaps = new Gaps({ startMs })
-  const answers = await holders.requestAll(operation, request, signal, gaps)
+  const responses = await holders.requestAll(operation, request, signal, gaps)
   const warnings = gaps.warnings()
   if (!partialResponse && warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))
-  return { answers, warnings }
+  return { answers: responses, warnings }
 }
 
-/** For answers without warnings: throws if data is missing. */
+/** For responses without warnings: throws if data is missing. */
 async function whole<Q extends Range, A>(
   holders: SeriesHolders,
   operation: Operation<Q, A>,
@@ -207,21 +207,21 @@ function sum<T>(list: readonly T[], of: (item: T) => number): number {
   return list.reduce((total, item) => total + of(item), 0)
 }
 
-function mergeTexts(answers: readonly (readonly string[])[]): readonly string[] {
-  return answers.length === 1 ? answers[0]! : [...new Set(answers.flat())].sort(compareText)
+function mergeTexts(responses: readonly (readonly string[])[]): readonly string[] {
+  return responses.length === 1 ? responses[0]! : [...new Set(responses.flat())].sort(compareText)
 }
 
 function distinct(list: readonly Labels[]): Labels[] {
   return [...new Map(list.map((labels) => [labelsKey(labels), labels])).values()].sort(compareLabels)
 }
 
-function mergeLatest(answers: readonly LatestAnswer[]): Omit<LatestSamples, 'warnings'> {
-  if (answers.length === 1) return answers[0]!
-  const histograms = answers.flatMap((answer) => answer.histograms ?? new Array<Histogram | null>(answer.labels.length).fill(null))
+function mergeLatest(responses: readonly LatestResponse[]): Omit<LatestSamples, 'warnings'> {
+  if (responses.length === 1) return responses[0]!
+  const histograms = responses.flatMap((response) => response.histograms ?? new Array<Histogram | null>(response.labels.length).fill(null))
   return {
-    labels: answers.flatMap((answer) => answer.labels),
-    times: Float64Array.from(answers.flatMap((answer) => [...answer.times])),
-    values: Float64Array.from(answers.flatMap((answer) => [...answer.values])),
+    labels: responses.flatMap((response) => response.labels),
+    times: Float64Array.from(responses.flatMap((response) => [...response.times])),
+    values: Float64Array.from(responses.flatMap((response) => [...response.values])),
     histograms: histograms.some((histogram) => histogram !== null) ? histograms : null,
   }
 }

@@ -47,7 +47,7 @@ import { requestEveryone } from '../hive/request-everyone.ts'
 import { clusterBackend } from '../hive/cluster-backend.ts'
 import type { HiveNode } from '../hive/open.ts'
 import type { ServerHistory } from '../history/open.ts'
-import type { HistoryOverview } from '../../../protocols/http/history-answers.ts'
+import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { storageSettings, type OpeningStorage } from '../storage/node-storage.ts'
 import type { Storage } from '../storage/storage.ts'
 import type { Tracing } from '../../tracing/tracing.ts'
@@ -138,7 +138,7 @@ export class Server {
     return this.#api?.addresses ?? []
   }
 
-  /** Starts to listen. Until `start` has completed, requests get the answer that the server is starting. */
+  /** Starts to listen. Until `start` has completed, requests get the response that the server is starting. */
   async listen(): Promise<void> {
     const logger = this.#logger
     this.#metrics.collect(processMetrics(this.#startTimeMs, buildInfo))
@@ -258,8 +258,8 @@ export class Server {
     const admin = adminBackend(storage.workers, storage.appender, { disk, clock, random, dataDirectory })
     member.storage.obey = async (order) =>
       order.kind === 'snapshot' ? void (await admin.snapshot(order.skipHead, order.name)) : admin.cleanTombstones()
-    control.answer(channels.shardReplicas, () => member.storage.replicas())
-    control.answer(channels.historyWork, async () => (await history?.work()) ?? [])
+    control.handle(channels.shardReplicas, () => member.storage.replicas())
+    control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
     const everyone = requestEveryone({ ...member.hive, request: (channel, request) => control.request(channel, request), logger })
     roles.requestEveryone = everyone.request
     return { storage, roles, history, everyone }

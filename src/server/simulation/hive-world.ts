@@ -288,7 +288,7 @@ export class HiveWorld {
     const member = new MemberStorage({ ...deps, membership, dataDirectory: '/data' })
     unserve = this.network.serve(name, ({ headers, body }) =>
       machine.arrive(
-        new Promise((resolve) => machine.pass(() => resolve(member.answer(headers[peerSecretHeader] ?? '', body!, new Cancel())))),
+        new Promise((resolve) => machine.pass(() => resolve(member.respond(headers[peerSecretHeader] ?? '', body!, new Cancel())))),
       ),
     )
     const storage = this.#mistake.storage(

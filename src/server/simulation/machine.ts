@@ -53,10 +53,10 @@ export class Machine {
     else task()
   }
 
-  /** Delivers an answer to this machine. */
-  arrive<T>(answer: Promise<T>): Promise<T> {
+  /** Delivers a response to this machine. */
+  arrive<T>(response: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      answer.then(
+      response.then(
         (value) => this.pass(() => resolve(value)),
         (thrown: unknown) => this.pass(() => reject(thrown as Error)),
       )

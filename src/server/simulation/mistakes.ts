@@ -152,8 +152,8 @@ export const mistakes = {
         ...storage,
         holders: {
           async requestAll(operation, request, signal, gaps) {
-            const answers = await holders.requestAll(operation, request, signal, gaps)
-            return [...answers, ...answers]
+            const responses = await holders.requestAll(operation, request, signal, gaps)
+            return [...responses, ...responses]
           },
         },
       }

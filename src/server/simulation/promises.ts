@@ -75,18 +75,19 @@ export async function judge(
   for (const { name, member } of nodes)
     if (member.recordsSpooled > 0) report(`${member.recordsSpooled} records still wait on the disk of ${name}`)
   const endMs = world.clock.nowMs() - settledMs
-  const answers: string[] = []
+  const responses: string[] = []
   let series: readonly SeriesColumns[] = []
   for (const node of nodes) {
     try {
       series = (await world.run(node.storage.holders.requestAll(operations.samples, { ...everything, startMs: 0, endMs }))).flat()
-      answers.push(printed(series))
+      responses.push(printed(series))
     } catch (thrown) {
       report(`${node.name} does not answer: ${messageOf(thrown)}`)
     }
   }
-  answers.forEach((answer, i) => {
-    if (answer !== answers[0]) report(`${nodes[i]!.name} answers otherwise than ${nodes[0]!.name}: ${firstDifference(answers[0]!, answer)}`)
+  responses.forEach((response, i) => {
+    if (response !== responses[0])
+      report(`${nodes[i]!.name} answers otherwise than ${nodes[0]!.name}: ${firstDifference(responses[0]!, response)}`)
   })
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
   judgeSeries(series, report)
@@ -357,8 +358,8 @@ async function judgeReplicas(world: HiveWorld, nodes: readonly HiveNode[], endMs
     const held: string[] = []
     for (const { name, membership, storage } of nodes) {
       if (!ready.includes(membership.number)) continue
-      const answers = await world.run(storage.workers.requestAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }))
-      held.push(printed(answers.flat()))
+      const responses = await world.run(storage.workers.requestAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }))
+      held.push(printed(responses.flat()))
       if (held.at(-1) !== held[0]) report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
     }
   }

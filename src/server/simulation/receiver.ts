@@ -20,7 +20,7 @@ export class Receiver {
     this.#nowMs = nowMs
   }
 
-  /** Takes a request, and returns the status of the answer. */
+  /** Takes a request, and returns the status of the response. */
   async take(body: Uint8Array, from: string): Promise<number> {
     const names: string[] = []
     const samples: [series: string, timeMs: number][] = []

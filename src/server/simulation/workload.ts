@@ -154,7 +154,7 @@ export class Workload {
       times: null,
       timeMs: sample.timeMs,
     }
-    const answer = node.storage.appender.append(batch).then(
+    const response = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
         sample.isTooOld = outOfBounds === 1 && clock.nowMs() - sample.timeMs > this.#world.oldestMs
@@ -170,7 +170,7 @@ export class Workload {
       () => false,
     )
     // A crashed node does not answer
-    return Promise.race([answer, clock.sleep(writeTimeoutMs).then(() => false)])
+    return Promise.race([response, clock.sleep(writeTimeoutMs).then(() => false)])
   }
 
   async #read(): Promise<void> {
@@ -184,7 +184,7 @@ export class Workload {
     }
   }
 
-  /** Checks that the answer of a node is that of a single server: it has all samples that could be read before, and no others. */
+  /** Checks that the response of a node is that of a single server: it has all samples that could be read before, and no others. */
   async #request(node: HiveNode): Promise<void> {
     const { clock } = this.#world
     const beganMs = clock.monotonicMs()
@@ -200,7 +200,7 @@ export class Workload {
     if (counts.lacks !== undefined || lasts.lacks !== undefined) this.partialReads++
     for (const client of clients) {
       const samples = this.written.get(client)!
-      // An incomplete answer must say so
+      // An incomplete response must say so
       const owedBy = ({ lacks }: typeof counts): Written[] =>
         lacks === undefined ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
       const readable = owedBy(counts)

@@ -9,7 +9,7 @@ import { planWholeBlocks, wholeBlockNames, type WholeBlockPlan } from '../../tsd
 import type { LogFiles } from '../../../cluster/embedded/log.ts'
 import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import type { MaintainAnswer } from '../../../actors/storage-shard/shared/worker-protocol.ts'
+import type { MaintainResponse } from '../../../actors/storage-shard/shared/worker-protocol.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import { ClockJump, trustAfterMs } from './clock-jump.ts'
 import { EndedHeads } from './ended-heads.ts'
@@ -74,28 +74,28 @@ export class Maintenance {
 
   async run(settings: StorageSettings): Promise<void> {
     const { workers, options } = this.#deps
-    const answers = await workers.requestAll(operations.maintain, null)
+    const responses = await workers.requestAll(operations.maintain, null)
     const uploadedUntilMs = this.shipping?.uploadedUntilMs() ?? null
-    const removed = await this.#retain(settings, answers, uploadedUntilMs)
+    const removed = await this.#retain(settings, responses, uploadedUntilMs)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
     const hasJumped = this.#jumps.uploads.check()
     if (!hasJumped && (this.shipping?.directory || options.wholeBlocksDirectory))
-      await this.#copy(settings, answers, removed, uploadedUntilMs)
-    await this.#cutStaleSeries(settings, answers)
+      await this.#copy(settings, responses, removed, uploadedUntilMs)
+    await this.#cutStaleSeries(settings, responses)
   }
 
   /** Begins to write the copies of windows that are missing, for the bucket and for other programs. */
   async #copy(
     { owner = '' }: StorageSettings,
-    answers: readonly MaintainAnswer[],
+    responses: readonly MaintainResponse[],
     removed: ReadonlySet<string>,
     uploadedUntilMs: number | null,
   ): Promise<void> {
     const { workers, disk, options } = this.#deps
-    const written = await this.#ended.write(answers.flatMap(({ heads }) => heads))
+    const written = await this.#ended.write(responses.flatMap(({ heads }) => heads))
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
-    const listed = written.ended === 0 ? answers : await workers.requestAll(operations.maintain, null)
-    const blocks = [...written.blocks, ...listed.flatMap((answer) => answer.blocks.map(({ meta }) => meta))]
+    const listed = written.ended === 0 ? responses : await workers.requestAll(operations.maintain, null)
+    const blocks = [...written.blocks, ...listed.flatMap((response) => response.blocks.map(({ meta }) => meta))]
     // Heads are empty after a restore or a takeover, whose last block ends in the middle of a window. The rest of that window is yet to come
     const headFromMs = written.headFromMs < Infinity ? written.headFromMs : largest(blocks.map(({ maxTime }) => maxTime))
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
@@ -115,16 +115,16 @@ export class Maintenance {
   /** Removes blocks according to the retention. @returns their names. */
   async #retain(
     { blocks: { retentionMs, retentionBytes: bytes, retentionPercentage } }: StorageSettings,
-    answers: readonly MaintainAnswer[],
+    responses: readonly MaintainResponse[],
     uploadedUntilMs: number | null,
   ): Promise<ReadonlySet<string>> {
     const { disk, clock, logger, workers, logFiles, hive, options } = this.#deps
     const totalBytes = retentionPercentage > 0 ? disk.space(options.dataDirectory).totalBytes : 0
     const maxBytes = retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, totalBytes) : bytes
-    const headBytes = logFiles.size().bytes + answers.reduce((sum, answer) => sum + answer.headBytes, 0)
+    const headBytes = logFiles.size().bytes + responses.reduce((sum, response) => sum + response.headBytes, 0)
     this.#sizeLimit = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
-    const blocks = answers.flatMap((answer) => answer.blocks)
+    const blocks = responses.flatMap((response) => response.blocks)
     const nowMs = clock.nowMs()
     const hasJumped = this.#jumps.retention.check()
     if (hasJumped && !this.#isRetentionPaused)
@@ -143,12 +143,15 @@ export class Maintenance {
       await this.#deps.workers.request(0, operations.writeWholeBlocks, { directory, plan })
   }
 
-  async #cutStaleSeries({ staleSeriesCompactionThreshold: threshold }: StorageSettings, answers: readonly MaintainAnswer[]): Promise<void> {
+  async #cutStaleSeries(
+    { staleSeriesCompactionThreshold: threshold }: StorageSettings,
+    responses: readonly MaintainResponse[],
+  ): Promise<void> {
     const { appender, hive } = this.#deps
-    const stale = answers.reduce((sum, answer) => sum + answer.staleSeries, 0)
-    const series = answers.reduce((sum, answer) => sum + answer.series, 0)
+    const stale = responses.reduce((sum, response) => sum + response.staleSeries, 0)
+    const series = responses.reduce((sum, response) => sum + response.series, 0)
     // if a window is about to be written to blocks, its stale series are included
-    if (threshold === 0 || stale === 0 || stale < threshold * series || answers.some(({ cutIsNear }) => cutIsNear)) return
+    if (threshold === 0 || stale === 0 || stale < threshold * series || responses.some(({ cutIsNear }) => cutIsNear)) return
     this.staleSeriesCompactions++
     await appender.cutStaleSeries((shard) => hive?.isLeader(shard) ?? true)
   }

@@ -193,10 +193,10 @@ const merges: Readonly<Record<keyof Cardinality, (a: number, b: number) => numbe
   seriesCountByLabelValuePair: add,
 }
 
-function merged(answers: readonly Cardinality[], list: keyof Cardinality, limit: number): NameCount[] {
+function merged(responses: readonly Cardinality[], list: keyof Cardinality, limit: number): NameCount[] {
   const byName = new Map<string, number>()
-  for (const answer of answers) {
-    for (const { name, value } of answer[list]) {
+  for (const response of responses) {
+    for (const { name, value } of response[list]) {
       const known = byName.get(name)
       byName.set(name, known === undefined ? value : merges[list](known, value))
     }

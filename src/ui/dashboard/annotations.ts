@@ -1,6 +1,6 @@
 // Annotations of a dashboard: queries whose results are shown as marks in graphs.
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-answers.ts'
+import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
 import { ask } from '../api.ts'
 import { filtered } from './variables/filters.ts'

@@ -1,7 +1,7 @@
 // Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more are cancelled.
 import { ask, type Parameters } from '../api.ts'
 import type { Ask } from './queries.ts'
-import type { QueryData } from '../../../protocols/http/prometheus-answers.ts'
+import type { QueryData } from '../../../protocols/http/prometheus-responses.ts'
 
 export type Answered = Readonly<{ data: QueryData; warnings: readonly string[] }>
 

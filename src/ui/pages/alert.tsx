@@ -1,7 +1,7 @@
 // /alert?alertname=…&label=…: everything about one alert: the values of its expression, its notifications, events shortly before it, and
 // its occurrences in the last thirty days. The URL contains its labels.
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { AlertingRuleData, RulesData, SeriesData } from '../../../protocols/http/prometheus-answers.ts'
+import type { AlertingRuleData, RulesData, SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import { go, useAddress } from '../address.ts'
 import { alertsSelector, selectorOf } from '../alerts-of-alertmanager.ts'

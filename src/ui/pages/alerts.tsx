@@ -1,8 +1,8 @@
 // /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links to its page.
-import type { RulesData } from '../../../protocols/http/prometheus-answers.ts'
+import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
 import { useChoices, useParameter } from '../address.ts'
-import type { HistoryAnswer } from '../../../protocols/http/decision-answers.ts'
+import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts-of-alertmanager.ts'
 import { showsAlertmanager, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
@@ -21,7 +21,7 @@ export default function AlertsPage() {
   const { answer, problem } = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const isShown = showsAlertmanager(useFlags())
   const groupsAnswer = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
-  const history = useApi<HistoryAnswer>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
+  const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
   const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
   const [state, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')

@@ -1,5 +1,5 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
-import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-answers.ts'
+import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { largest } from '../extremes.ts'
 import { isHive, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'

@@ -1,5 +1,5 @@
 // /history: each server's blocks in the bucket, with time ranges and resolutions, waiting uploads, and problems.
-import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-answers.ts'
+import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { hasHistory, isHive, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { Facts, Labels, Problem, State } from '../parts/elements.tsx'

@@ -1,5 +1,5 @@
 // /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were sent, suppressed or lost.
-import type { DecisionAnswer, HistoryAnswer } from '../../../protocols/http/decision-answers.ts'
+import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { serves, useAddress, useParameter } from '../address.ts'
@@ -60,7 +60,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
   )
   const looks = useApi<readonly Look[]>(alertmanagerPath('api/promhive/groups'), {}, 10_000).answer?.data ?? []
   const nextOf = new Map(looks.map((look) => [keyOf(look.receiver, look.labels), look]))
-  const history = useApi<HistoryAnswer>(alertmanagerPath('api/promhive/history'), deliveries, 10_000).answer?.data
+  const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), deliveries, 10_000).answer?.data
   const lost = useMemo(() => lostMessages(history), [history])
   // set only in links to Alertmanager's own pages
   const [by, setBy] = useParameter('customGrouping')
@@ -147,7 +147,7 @@ type GroupProps = Readonly<{
   group: SentGroup
   alerts: readonly SentAlert[]
   look: Look | undefined
-  lost: ReadonlyMap<string, DecisionAnswer>
+  lost: ReadonlyMap<string, DecisionResponse>
   known: Known
   isOpenFirst: boolean
   /** Called after a flush that the user requested; null if the user may not request one. */
@@ -271,7 +271,7 @@ function Why(props: { group: string; receiver: string; known: Known }) {
   )
 }
 
-type Explained = Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionAnswer[] }>[] }>
+type Explained = Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionResponse[] }>[] }>
 
 function DecisionsOfGroup({ group, receiver, known }: { group: string; receiver: string; known: Known }) {
   const { answer, problem } = useApi<Explained>(alertmanagerPath('api/promhive/decisions'), { group }, 10_000)

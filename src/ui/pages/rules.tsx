@@ -1,5 +1,5 @@
 // /rules: rule groups and the state of their rules; failing and slow groups come first.
-import type { AlertingRuleData, RulesData } from '../../../protocols/http/prometheus-answers.ts'
+import type { AlertingRuleData, RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useChoices, useParameter } from '../address.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'

@@ -1,6 +1,6 @@
 // /service-discovery: discovered targets by scrape pool, their labels after relabeling, and the rules that dropped targets.
 import { useState } from 'preact/hooks'
-import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-answers.ts'
+import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { useChoices, useParameter } from '../address.ts'
 import { useApi } from '../load.ts'
 import { Button, Chips, Filter, Labels, matches, Problem, State } from '../parts/elements.tsx'

@@ -1,6 +1,6 @@
 // /status: information about this server, its running queries and its slowest ones.
 import { useState } from 'preact/hooks'
-import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-answers.ts'
+import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
 import { tell } from '../api.ts'
 import { useFlags } from '../flags.ts'

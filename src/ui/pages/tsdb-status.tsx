@@ -1,5 +1,5 @@
 // /tsdb-status: the metrics and labels with the most series and memory.
-import type { TsdbStatusData } from '../../../protocols/http/prometheus-answers.ts'
+import type { TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useLater } from '../later.ts'
 import { useApi } from '../load.ts'

@@ -1,6 +1,6 @@
 // Draws a native histogram, with a bar for each bucket.
 import { bucketsOf } from '../histograms.ts'
-import type { WireSeries } from '../../../protocols/http/prometheus-answers.ts'
+import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { seriesText } from '../text.ts'
 
 const shownMax = 10

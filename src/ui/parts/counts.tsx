@@ -1,6 +1,6 @@
 // Shows the numbers of alerts, of failed targets and of silent nodes in the header of every page, with links to them.
 import { serves } from '../address.ts'
-import type { AlertCounts } from '../../../protocols/http/prometheus-answers.ts'
+import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
 import { useApi } from '../load.ts'
 import { levelOf } from '../severity.ts'
 import { countText } from '../text.ts'

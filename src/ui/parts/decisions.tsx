@@ -1,5 +1,5 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
-import type { DecisionAnswer, HistoryAnswer } from '../../../protocols/http/decision-answers.ts'
+import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts-of-alertmanager.ts'
 import { agoText, clockText, countText, seriesText } from '../text.ts'
 import { State } from './elements.tsx'
@@ -26,7 +26,7 @@ export const wordOf = (decision: string): string => words[decision] ?? decision
 const integrationText = (receiver: string): string => receiver.replace(/\[0\]$/, '')
 
 /** A list of decisions, newest first. @param names whether each line names its alerts. */
-export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionAnswer[]; known: Known; names: boolean }) {
+export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
   return (
     <ol class="story">
       {decisions.map((one, i) => (
@@ -52,7 +52,7 @@ export function DecisionList({ decisions, known, names }: { decisions: readonly 
   )
 }
 
-function Reason({ decision: { decision, why = '' }, known }: { decision: DecisionAnswer; known: Known }) {
+function Reason({ decision: { decision, why = '' }, known }: { decision: DecisionResponse; known: Known }) {
   if (decision === 'silenced') {
     return why.split(', ').map((id) => {
       const silence = known.silences.find((one) => one.id === id)
@@ -73,7 +73,7 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   return <>{why}</>
 }
 
-function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: DecisionAnswer }) {
+function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: DecisionResponse }) {
   const count = alerts.length + alertsLeftOut
   const names = [...new Set(alerts.map(({ labels }) => labels['alertname'] ?? '?'))]
   return (
@@ -85,7 +85,7 @@ function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: Dec
 }
 
 /** Reports a notification that has failed. */
-export function Unreached({ decision: { receiver = '', why = '' } }: { decision: DecisionAnswer }) {
+export function Unreached({ decision: { receiver = '', why = '' } }: { decision: DecisionResponse }) {
   return (
     <State of="bad">
       {integrationText(receiver)} not reached: {why}
@@ -94,7 +94,7 @@ export function Unreached({ decision: { receiver = '', why = '' } }: { decision:
 }
 
 /** Shows one line for each receiver that cannot be reached, instead of one for each notification. */
-export function DeadReceivers({ history }: { history: HistoryAnswer | undefined }) {
+export function DeadReceivers({ history }: { history: HistoryResponse | undefined }) {
   return deadReceivers(history).map(({ receiver, why, since, alerts, isMore }) => (
     <p key={receiver} class="problem" role="alert">
       <b>{integrationText(receiver)} cannot be reached</b> since {sinceText(since)}: {why}.{' '}

@@ -1,7 +1,7 @@
 // Ctrl+K opens one search field for pages, earlier queries, alerts and metrics.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
-import type { AlertsData } from '../../../protocols/http/prometheus-answers.ts'
+import type { AlertsData } from '../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../address.ts'
 import { showsAlertmanager, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'

@@ -1,6 +1,6 @@
 // A small graph without axes, for lists. Its data is requested when it comes into view.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { SeriesData } from '../../../protocols/http/prometheus-answers.ts'
+import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { nowMs } from '../clock.ts'
 import { largest, smallest } from '../extremes.ts'
 import { useApi } from '../load.ts'

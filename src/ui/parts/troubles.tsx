@@ -1,5 +1,5 @@
 // Sections of service discovery that fail.
-import type { DiscoveryTroublesData } from '../../../protocols/http/prometheus-answers.ts'
+import type { DiscoveryTroublesData } from '../../../protocols/http/prometheus-responses.ts'
 import { agoText } from '../text.ts'
 import { State } from './elements.tsx'
 

@@ -9,7 +9,7 @@ import { inheritReceiver, receiverConfig } from '../../../src/alerting/receivers
 import { Reader, field, struct } from '../../../src/schema/schema.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
-import type { ServedAnswer } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse } from '../../../src/ports/simulated/http.ts'
 import { parseYaml } from '../../../src/yaml/tree.ts'
 
 const file = struct('config.plain', {
@@ -33,7 +33,7 @@ export function receiversOf(
   return openReceivers(options, { ...parts, templates: opened.templates, logger: silentLogger })
 }
 
-export type ServiceAnswer = ServedAnswer & { text?: string; delayMs?: number }
+export type ServiceAnswer = ServedResponse & { text?: string; delayMs?: number }
 export type Request = { line: string; headers: Readonly<Record<string, string>>; body: string }
 
 /** A network whose hosts all give the answers of a list, one after the other, the last one for ever. Files are those of `files`. */

@@ -1,5 +1,5 @@
 // Oracle's object storage on the simulated network, as far as buckets ask for it: the namespace, pages of a list, ranges, uploads in parts.
-import type { HostHandler, ServedAnswer } from '../../../src/ports/simulated/http.ts'
+import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/http.ts'
 
 const pageObjects = 10
 
@@ -7,8 +7,8 @@ const pageObjects = 10
 export function ociHost(bucket: string, keyId: string): HostHandler {
   const objects = new Map<string, Uint8Array>()
   const uploads = new Map<string, Uint8Array[]>()
-  const json = (value: unknown, status = 200): ServedAnswer => ({ status, body: new TextEncoder().encode(JSON.stringify(value)) })
-  const refuse = (status: number, code: string): ServedAnswer => json({ code, message: 'no' }, status)
+  const json = (value: unknown, status = 200): ServedResponse => ({ status, body: new TextEncoder().encode(JSON.stringify(value)) })
+  const refuse = (status: number, code: string): ServedResponse => json({ code, message: 'no' }, status)
   return ({ method, url, headers, body = new Uint8Array(0) }) => {
     if (!headers['authorization']?.includes(`keyId="${keyId}"`)) return refuse(401, 'NotAuthenticated')
     if (url.pathname === '/n/') return json('space')

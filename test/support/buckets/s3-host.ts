@@ -1,6 +1,6 @@
 // S3 on the simulated network, as far as buckets ask for it: signed requests, pages of a list, ranges, uploads in parts.
 import { md5 } from '../../../src/base/digests.ts'
-import type { HostHandler, ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import type { HostHandler, ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 
 export type S3Host = Readonly<{
   objects: Map<string, Uint8Array>
@@ -8,7 +8,7 @@ export type S3Host = Readonly<{
   /** Requests so far: `GET key`. */
   requests: string[]
   /** What happens to a request instead of an answer; null: it is answered. */
-  faults: { answer: ((request: ServedRequest) => ServedAnswer | null) | null; bytesMax: number }
+  faults: { answer: ((request: ServedRequest) => ServedResponse | null) | null; bytesMax: number }
 }>
 
 const pageObjects = 10
@@ -22,7 +22,7 @@ export function s3Host(bucket: string, accessKey = 'key', isInHost = false): S3H
   const parts = new Map<string, Uint8Array[]>()
   const requests: string[] = []
   const faults: S3Host['faults'] = { answer: null, bytesMax: Infinity }
-  const refuse = (status: number, code: string): ServedAnswer => ({
+  const refuse = (status: number, code: string): ServedResponse => ({
     status,
     body: xml('Error', `<Code>${code}</Code><Message>no</Message>`),
   })

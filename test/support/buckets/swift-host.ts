@@ -1,6 +1,6 @@
 // OpenStack's object storage on the simulated network, with the services that give tokens, as far as buckets ask for them.
 import { hexOf, md5 } from '../../../src/base/digests.ts'
-import type { HostHandler, ServedAnswer } from '../../../src/ports/simulated/http.ts'
+import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/http.ts'
 
 const token = 'good'
 const pageObjects = 10
@@ -21,7 +21,7 @@ export function swiftHost(
   let writes = 0
   const versions = new Map<string, number>()
   const account = `http://${host}/v1/AUTH_me`
-  const json = (value: unknown, more: Partial<ServedAnswer> = {}): ServedAnswer => ({
+  const json = (value: unknown, more: Partial<ServedResponse> = {}): ServedResponse => ({
     status: 200,
     body: new TextEncoder().encode(JSON.stringify(value)),
     ...more,

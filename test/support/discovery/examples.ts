@@ -4,7 +4,7 @@ import { loadConfig } from '../../../src/config/prometheus-config.ts'
 import { openMechanism } from '../../../src/discovery/open.ts'
 import type { DiscoveryConfig } from '../../../src/discovery/open.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 import { memoryFiles } from '../config-files.ts'
 import { checkPeer, isAnywhere } from './peer.ts'
 import { discoveryBench, targetsOf } from './discovery.ts'
@@ -25,8 +25,8 @@ export type Example = Readonly<{
   omitsEmptyLists?: boolean
 }>
 
-const text = (body: string): ServedAnswer => ({ status: 200, body: new TextEncoder().encode(body) })
-const failures: readonly (readonly [what: string, answer: (good: ServedAnswer) => ServedAnswer | Promise<ServedAnswer>])[] = [
+const text = (body: string): ServedResponse => ({ status: 200, body: new TextEncoder().encode(body) })
+const failures: readonly (readonly [what: string, answer: (good: ServedResponse) => ServedResponse | Promise<ServedResponse>])[] = [
   ['an error', () => ({ status: 500 })],
   ['nothing', () => text('')],
   ['half a body', ({ body, ...good }) => ({ ...good, body: body!.subarray(0, body!.length / 2) })],
@@ -55,7 +55,7 @@ async function checkExample({ section, answers, headers, environment = {}, targe
   const options = configured(section)
   const requests: ServedRequest[] = []
   let failure: (typeof failures)[number] | null = null
-  const serve = (request: ServedRequest): ServedAnswer | Promise<ServedAnswer> => {
+  const serve = (request: ServedRequest): ServedResponse | Promise<ServedResponse> => {
     requests.push(request)
     const { url } = request
     const found = answers[url.href] ?? answers[url.origin + url.pathname]

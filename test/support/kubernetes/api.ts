@@ -1,7 +1,7 @@
 // A small Kubernetes API server on the simulated network: lists in pages, watches with bookmarks, versions that it forgets, connections that break.
 import { parseSelector } from '../../../src/monitors/selector-text.ts'
 import { selects } from '../../../src/monitors/selector.ts'
-import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 
 export type KubernetesObject = {
   metadata: { name: string; namespace?: string; labels?: Readonly<Record<string, string>> | undefined; resourceVersion?: string }
@@ -18,11 +18,11 @@ export class KubernetesApi {
   }
   readonly requests: ServedRequest[] = []
   /** What the next requests are answered instead. */
-  refusal: ServedAnswer | null = null
+  refusal: ServedResponse | null = null
   /** Kinds whose definitions are not installed. */
   readonly unknown = new Set<string>()
   /** What requests for one kind are answered instead, or for `namespace/kind`. */
-  readonly refusals = new Map<string, ServedAnswer>()
+  readonly refusals = new Map<string, ServedResponse>()
   #version = 100
   #forgotten = 0
   readonly #objects = new Map<string, Stored>()
@@ -67,7 +67,7 @@ export class KubernetesApi {
     this.#events = []
   }
 
-  readonly handler = (request: ServedRequest): ServedAnswer => {
+  readonly handler = (request: ServedRequest): ServedResponse => {
     this.requests.push(request)
     const patched = /\/namespaces\/([^/]+)\/([a-z]+)\/([^/]+)\/status$/.exec(request.url.pathname)
     if (request.method === 'PATCH' && patched !== null) return this.#apply(patched.slice(1).join('/'), request.body)
@@ -107,7 +107,7 @@ export class KubernetesApi {
   }
 
   /** A server-side apply of a status, as if all that is there were of the same manager. */
-  #apply(path: string, body: Uint8Array | undefined): ServedAnswer {
+  #apply(path: string, body: Uint8Array | undefined): ServedResponse {
     const [namespace, kind, name] = path.split('/')
     const stored = this.#objects.get(`${kind}/${namespace}/${name}`)
     if (stored === undefined) return status(404, `${kind} "${name}" not found`)
@@ -116,7 +116,7 @@ export class KubernetesApi {
     return json(200, stored.object)
   }
 
-  #create(namespace: string, kind: string, body: Uint8Array | undefined): ServedAnswer {
+  #create(namespace: string, kind: string, body: Uint8Array | undefined): ServedResponse {
     const object = JSON.parse(new TextDecoder().decode(body)) as KubernetesObject
     if (this.#objects.has(`${kind}/${namespace}/${object.metadata.name}`))
       return status(409, `${kind} "${object.metadata.name}" already exists`)
@@ -171,10 +171,10 @@ export class KubernetesApi {
   }
 }
 
-function json(code: number, value: unknown): ServedAnswer {
+function json(code: number, value: unknown): ServedResponse {
   return { status: code, headers: { 'Content-Type': 'application/json' }, body: new TextEncoder().encode(`${JSON.stringify(value)}\n`) }
 }
 
-export function status(code: number, message: string): ServedAnswer {
+export function status(code: number, message: string): ServedResponse {
   return json(code, { kind: 'Status', status: 'Failure', message, code })
 }

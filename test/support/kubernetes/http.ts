@@ -1,7 +1,7 @@
 // A Kubernetes API server on a port of its own, for whole programs; and the kubeconfig that leads there.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { ServedAnswer } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse } from '../../../src/ports/simulated/http.ts'
 import type { KubernetesApi } from './api.ts'
 
 export type ServedApi = Readonly<{ url: string; kubeconfig: string; close: () => Promise<void> }>
@@ -32,7 +32,7 @@ export async function serveKubernetes(api: Pick<KubernetesApi, 'handler'>): Prom
   }
 }
 
-async function answer(response: ServerResponse, { status, headers = {}, body, stream }: ServedAnswer): Promise<void> {
+async function answer(response: ServerResponse, { status, headers = {}, body, stream }: ServedResponse): Promise<void> {
   response.writeHead(status, headers as Record<string, string>)
   if (stream === undefined) return void response.end(body)
   response.flushHeaders()

@@ -8,7 +8,7 @@ import { storageShard } from '../../../actors/storage-shard/worker/machine.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import type { HttpAnswer } from '../../../src/ports/http.ts'
+import type { HttpResponse } from '../../../src/ports/http.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import { defaultRuleFlags, type RuleGroup } from '../../../src/rules/options.ts'
@@ -133,7 +133,7 @@ describe('targets and pools', () => {
       openFailureLog: () => ({ write: () => {}, close: () => {} }),
       http: {
         client: () => ({
-          request: async ({ url }): Promise<HttpAnswer> => {
+          request: async ({ url }): Promise<HttpResponse> => {
             asked.push(url)
             const body = new TextEncoder().encode('a 1\n')
             // an answer without headers breaks the reading of it, as a bug would

@@ -11,14 +11,14 @@ import { analyzeQuery } from '../../../src/cli/tool/query-analyze.ts'
 import type { CheckIo } from '../../../src/cli/tool/check/io.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import type { Http, HttpAnswer, HttpRequest } from '../../../src/ports/http.ts'
+import type { Http, HttpResponse, HttpRequest } from '../../../src/ports/http.ts'
 import { printSeries } from '../../../src/model/labels.ts'
 import { encodeProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
 import { WriteReceiver, writeMessages } from '../../../protocols/remote/write-receiver.ts'
 import { RecordingAppender } from '../../support/remote-write.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
-type Given = Partial<Omit<HttpAnswer, 'body'>> & { body?: string | Uint8Array }
+type Given = Partial<Omit<HttpResponse, 'body'>> & { body?: string | Uint8Array }
 
 /** What is asked, and what the tool says: output, then `! ` and errors. */
 function rig(answer: (request: HttpRequest, index: number) => Given | Promise<Given>) {

@@ -6,7 +6,7 @@ import { Secret } from '../../../src/base/secret.ts'
 import { consulDiscovery } from '../../../src/discovery/mechanisms/consul.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 import { discoveryBench, targetsOf } from '../../support/discovery/discovery.ts'
 
 const base = {
@@ -45,7 +45,7 @@ function consul(options, environment: Record<string, string> = {}) {
   let index = 10
   let waiting: (() => void)[] = []
   let down = false
-  const answer = (url: URL): ServedAnswer => {
+  const answer = (url: URL): ServedResponse => {
     const name = /^\/v1\/health\/service\/(.*)$/.exec(url.pathname)?.[1]
     const found =
       url.pathname === '/v1/agent/self'

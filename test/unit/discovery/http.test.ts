@@ -2,11 +2,11 @@ import { expect, it } from 'vitest'
 import { httpDiscovery } from '../../../src/discovery/mechanisms/http.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
-import type { ServedAnswer, ServedRequest } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
 
 const url = 'http://sd:8080/targets'
-const json = (value: unknown, type = 'application/json'): ServedAnswer => ({
+const json = (value: unknown, type = 'application/json'): ServedResponse => ({
   status: 200,
   headers: { 'Content-Type': type },
   body: new TextEncoder().encode(JSON.stringify(value)),
@@ -50,7 +50,7 @@ it('asks with the interval in a header and labels what it gets', async () => {
   expect(requests).toHaveLength(4)
 })
 
-const bad: [what: string, answer: ServedAnswer, why: string][] = [
+const bad: [what: string, answer: ServedResponse, why: string][] = [
   ['status', { status: 500 }, 'server returned HTTP status 500'],
   ['no content', { status: 204 }, 'server returned HTTP status 204'],
   ['content type', json([], 'text/json'), 'unsupported content type "text/json"'],
@@ -61,7 +61,7 @@ const bad: [what: string, answer: ServedAnswer, why: string][] = [
 ]
 it.each(bad)('a bad answer keeps the old list: %s', async (_, answer, why) => {
   const bench = discoveryBench()
-  let now: ServedAnswer = json([{ targets: ['a:1'] }, { targets: ['b:1'] }])
+  let now: ServedResponse = json([{ targets: ['a:1'] }, { targets: ['b:1'] }])
   bench.network.serve('sd:8080', () => now)
   const { found } = run(bench)
   await bench.clock.advance(1_000)

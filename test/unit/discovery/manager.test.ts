@@ -8,7 +8,7 @@ import { Secret } from '../../../src/base/secret.ts'
 import { labelsFrom } from '../../../src/model/labels.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import type { ServedAnswer } from '../../../src/ports/simulated/http.ts'
+import type { ServedResponse } from '../../../src/ports/simulated/http.ts'
 import { addressesOf, discoveryBench } from '../../support/discovery/discovery.ts'
 
 const secret = new Secret('')
@@ -23,7 +23,7 @@ const web = (host: string, more = {}): DiscoveryConfig => ({
   http: defaultHttpClientOptions,
   ...more,
 })
-const answer = (...addresses: string[]): ServedAnswer => ({
+const answer = (...addresses: string[]): ServedResponse => ({
   status: 200,
   headers: { 'content-type': 'application/json' },
   body: new TextEncoder().encode(JSON.stringify(addresses.map((address) => ({ targets: [address] })))),

@@ -5,7 +5,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { ConfiguredBucket } from '../../../src/history/buckets/configured.ts'
 import { History } from '../../../src/history/history.ts'
-import type { HistoryAnswer } from '../../../src/history/reader.ts'
+import type { HistoryResponse } from '../../../src/history/reader.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -33,7 +33,7 @@ async function world(key = 'key') {
     { directory: '/history', cacheBytes: 1e9, listEveryMs: 300_000, identity },
     { bucket, disk, clock, logger: silentLogger },
   )
-  const read = (): Promise<HistoryAnswer> =>
+  const read = (): Promise<HistoryResponse> =>
     history.read(
       {
         selectors: [{ matchers: [{ name: '__name__', kind: '=', value: 'up' }], startMs: 0, endMs: 1_000, lookedAt: null, resolutionMaxMs: 0, aggregate: 'average' }],
@@ -47,10 +47,10 @@ async function world(key = 'key') {
 /** Lets time pass until it is there; how long that took, and what is missing. */
 async function answered(
   clock: SimulatedClock,
-  reading: Promise<HistoryAnswer>,
+  reading: Promise<HistoryResponse>,
 ): Promise<{ tookMs: number; samples: number; missing: string[] }> {
   const startedMs = clock.monotonicMs()
-  let answer: HistoryAnswer | null = null
+  let answer: HistoryResponse | null = null
   void reading.then((one) => (answer = one))
   for (let i = 0; i < 1_000 && answer === null; i++) await clock.advance(100)
   const { series, missing } = answer!

@@ -1,6 +1,6 @@
 // What /monitors says of resources that are used but match nothing.
 import { expect, it } from 'vitest'
-import type { MonitorStatus } from '../../../protocols/http/monitor-answers.ts'
+import type { MonitorStatus } from '../../../protocols/http/monitor-responses.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { labelsFrom, type Labels } from '../../../src/model/labels.ts'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { defaultHttpClientOptions, type HttpClientOptions, type OAuth2Options, type TlsOptions } from '../../../src/model/http-options.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
-import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
 import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { intermediateCertificate, lowerCertificate, lowerKey, shortCertificate, shortKey } from '../../support/odd-certificates.ts'
 
@@ -34,9 +34,9 @@ function client(options: Partial<HttpClientOptions> = {}, environment: Record<st
   ends.push(() => void made.close())
   return made
 }
-const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpAnswer> =>
+const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpResponse> =>
   from.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 0, ...request })
-const text = (answer: HttpAnswer): string => Buffer.from(answer.body).toString()
+const text = (answer: HttpResponse): string => Buffer.from(answer.body).toString()
 
 const noTls: TlsOptions = {
   ca: '',

@@ -7,8 +7,8 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { seededRng, type Rng } from '../../../src/base/rng.ts'
 import { defaultHttpClientOptions, type TlsOptions } from '../../../src/model/http-options.ts'
 import { BodyBuffer } from '../../../src/ports/body-buffer.ts'
-import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
-import { AnswerReader } from '../../../src/ports/node/http/response-parser.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
+import { ResponseReader } from '../../../src/ports/node/http/response-parser.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { untilDelivered } from '../../support/loopback.ts'
@@ -47,9 +47,9 @@ function client(): HttpClient {
   ends.push(() => made.close())
   return made
 }
-const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpAnswer> =>
+const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpResponse> =>
   from.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 100_000, ...request })
-const text = (answer: HttpAnswer): string => Buffer.from(answer.body).toString()
+const text = (answer: HttpResponse): string => Buffer.from(answer.body).toString()
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
 describe('answers', () => {
@@ -374,7 +374,7 @@ describe('random answers in random pieces', () => {
     for (let round = 0; round < 400; round++) {
       const { bytes, ends: ended } = answer(rng)
       const read = (cuts: Buffer[]): unknown => {
-        const reader = new AnswerReader(10_000, new BodyBuffer(), new BodyBuffer())
+        const reader = new ResponseReader(10_000, new BodyBuffer(), new BodyBuffer())
         let taken = 0
         for (const cut of cuts) if (!reader.done) taken += reader.feed(cut, cut.length)
         if (ended || !reader.done) reader.end()

@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { defaultHttpClientOptions, type TlsOptions } from '../../../src/model/http-options.ts'
-import type { HttpAnswer, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
+import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { untilDelivered } from '../../support/loopback.ts'
@@ -59,9 +59,9 @@ afterEach(async () => {
   await Promise.all([relay, server].map((each) => new Promise((resolve) => each.close(resolve))))
 })
 
-const get = (request: Partial<HttpRequest> = {}): Promise<HttpAnswer> =>
+const get = (request: Partial<HttpRequest> = {}): Promise<HttpResponse> =>
   client.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 0, ...request })
-const text = ({ body }: HttpAnswer): string => Buffer.from(body).toString()
+const text = ({ body }: HttpResponse): string => Buffer.from(body).toString()
 
 it('requests share a connection, and open another where it is full', async () => {
   expect(text(await get())).toBe('ok')

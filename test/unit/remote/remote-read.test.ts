@@ -12,7 +12,7 @@ import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { equals } from '../../../src/model/matcher.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
-import type { Http, HttpAnswer } from '../../../src/ports/http.ts'
+import type { Http, HttpResponse } from '../../../src/ports/http.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { chunkedContentType, decodeFrames, encodeFrames } from '../../../protocols/remote/read-chunks.ts'
@@ -34,7 +34,7 @@ const samples = new SampleColumns()
 for (let i = 0; i < 300; i++) samples.push(i * 1000, i)
 const leaf = { matchers: [equals('job', 'a')], startMs: 10_000, endMs: 200_000, stepMs: 0 }
 
-async function open(more: Partial<RemoteReadOptions>, answer: () => Partial<HttpAnswer>) {
+async function open(more: Partial<RemoteReadOptions>, answer: () => Partial<HttpResponse>) {
   const asked: ReadRequest[] = []
   const http: Http = {
     client: () => ({
@@ -51,12 +51,12 @@ async function open(more: Partial<RemoteReadOptions>, answer: () => Partial<Http
   return { asked, read: (wanted = leaf) => reader.read([wanted], new Cancel()) }
 }
 
-const chunked = (): Partial<HttpAnswer> => {
+const chunked = (): Partial<HttpResponse> => {
   const frames = new ByteWriter()
   encodeFrames(0, { labels, chunks: encodeChunks(samples) }, 200, frames)
   return { headers: { 'content-type': chunkedContentType }, body: frames.written() }
 }
-const sampled = (): Partial<HttpAnswer> => {
+const sampled = (): Partial<HttpResponse> => {
   const times = samples.times.slice(10, 201)
   return { headers: { 'content-type': 'application/x-protobuf' }, body: encodeReadResponse([[{ labels, times, values: samples.values.slice(10, 201), histograms: null }]], []) } // prettier-ignore
 }
@@ -85,7 +85,7 @@ describe('remote read', () => {
   })
 
   it('warns of servers that do not answer as they should', async () => {
-    const rows: [Partial<HttpAnswer>, string][] = [
+    const rows: [Partial<HttpResponse>, string][] = [
       [
         { status: 500, body: new TextEncoder().encode('broken\n') },
         'remote_read: remote server http://other/read returned http status 500: broken',

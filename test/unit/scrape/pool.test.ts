@@ -6,7 +6,7 @@ import { PromhiveError } from '../../../src/base/errors.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import type { HttpAnswer, HttpRequest } from '../../../src/ports/http.ts'
+import type { HttpResponse, HttpRequest } from '../../../src/ports/http.ts'
 import { relabelRule } from '../../../src/relabel/rule.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions, type ScrapeOptions } from '../../../src/scrape/options.ts'
 import { appended, MemoryAppender } from '../../support/memory-appender.ts'
@@ -22,7 +22,7 @@ class Rig {
   readonly registry = new MetricsRegistry()
   readonly requests: HttpRequest[] = []
   readonly failures: Readonly<Record<string, unknown>>[] = []
-  page: (url: string) => Partial<HttpAnswer> & { text?: string; fails?: PromhiveError; takesMs?: number } = () => ({ text: 'a 1\n' })
+  page: (url: string) => Partial<HttpResponse> & { text?: string; fails?: PromhiveError; takesMs?: number } = () => ({ text: 'a 1\n' })
   readonly actorFailures: string[] = []
   readonly warnings: unknown[][] = []
   /** Targets of this node where it shares them with others. */

@@ -1,7 +1,7 @@
 // DingTalk, an extension of Promhive.
 import { hmacSha256 } from '../../../base/digests.ts'
 import { always, bool, field, list, struct, text, type ValueOf } from '../../../schema/schema.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { hook, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
@@ -48,12 +48,12 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
     // DingTalk notifies only people who are also mentioned in the text
     const named = [...people.atMobiles, ...people.atUserIds].map((one) => ` @${one}`).join('')
     const markdown = { title: texts.title(options.title), text: texts.say(options.message, bytes(19_000 - byteCount(named))) + named }
-    const answer = await post(
+    const response = await post(
       deps.client,
       { url: url.href, json: { msgtype: 'markdown', markdown, at: { ...people, isAtAll: options.at_all } } },
       signal,
     )
-    const { errcode, errmsg } = jsonObject(answer.text)
+    const { errcode, errmsg } = jsonObject(response.text)
     // 130101: more than 20 messages per minute
     const limited = errcode === 130_101
     if (errcode !== 0)

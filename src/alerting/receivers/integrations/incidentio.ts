@@ -1,6 +1,6 @@
 // incident.io. Source: alertmanager notify/incidentio.
 import { always, field, filePath, goDuration, map, struct, text, uint, type ValueOf } from '../../../schema/schema.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'

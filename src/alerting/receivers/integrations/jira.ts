@@ -15,7 +15,7 @@ import {
 } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import { statusOf } from '../../templates/data.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { groupHash, post, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
@@ -140,8 +140,8 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
 
   const ask = async ({ signal }: Attempt, method: 'GET' | 'POST' | 'PUT', url: string, json?: unknown): Promise<unknown> => {
     const headers = { 'Content-Type': 'application/json', 'Accept-Language': 'en' }
-    const answer = await post(client, { method, url, headers, ...(json !== undefined && { json }) }, signal)
-    const { text } = answer
+    const response = await post(client, { method, url, headers, ...(json !== undefined && { json }) }, signal)
+    const { text } = response
     try {
       return text === '' ? {} : (JSON.parse(text) as unknown)
     } catch {

@@ -1,7 +1,7 @@
 // PagerDuty. Source: alertmanager notify/pagerduty.
 import { always, anything, field, goDuration, list, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { filled, groupHash, jsonText, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } from '../fields.ts'

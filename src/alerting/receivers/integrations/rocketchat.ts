@@ -1,6 +1,6 @@
 // Rocket.Chat. Source: alertmanager notify/rocketchat.
 import { always, bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { filled, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
@@ -106,8 +106,8 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     }
     const url = `${options.api_url.replace(/\/+$/, '')}/api/v1/chat.postMessage`
     const prefix = `channel "${channel}": `
-    const answer = await post(client, { url, json, headers }, signal, { prefix, limit: /error-too-many-requests/ })
-    const said = jsonObject(answer.text)
+    const response = await post(client, { url, json, headers }, signal, { prefix, limit: /error-too-many-requests/ })
+    const said = jsonObject(response.text)
     if (said['success'] === true) return
     const isRefusal = typeof said['success'] === 'boolean' || typeof said['error'] === 'string'
     const why = isRefusal ? `error response from Rocketchat: ${String(said['error'])}` : 'the answer is not JSON'

@@ -2,7 +2,7 @@
 import { Secret } from '../../../base/secret.ts'
 import { always, bool, field, goDuration, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
-import { type Answer, jsonObject } from '../answer.ts'
+import { type ReceiverResponse, jsonObject } from '../response.ts'
 import { accept, askedWaitMs, bearer, exchange, filled, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
@@ -181,10 +181,10 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
     }
     const address = secretOf(options.api_url, options.api_url_file, files, 'api_url_file')
     const send = async (url: string, where: Readonly<Record<string, string>>): Promise<ReceiverData | null> => {
-      const answer = await exchange(client, { url, json: { ...where, ...message }, timeoutMs: options.timeout }, signal)
+      const response = await exchange(client, { url, json: { ...where, ...message }, timeoutMs: options.timeout }, signal)
       const prefix = `channel "${where['channel'] ?? ''}": `
-      accept(answer, { prefix })
-      return slackPlace(answer, prefix)
+      accept(response, { prefix })
+      return slackPlace(response, prefix)
     }
     const { threadTs, channelId } = notification.data
     const isFollowed = options.update_message || options.post_updates_to_thread
@@ -202,9 +202,9 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
 }
 
 /** The channel and timestamp of a sent message, which only the API returns; webhooks answer `ok`. Throws for refusals, which may have status 200, too. */
-function slackPlace(answer: Answer, prefix: string): ReceiverData | null {
-  const { text } = answer
-  if (answer.headers['content-type']?.startsWith('application/json') !== true) {
+function slackPlace(response: ReceiverResponse, prefix: string): ReceiverData | null {
+  const { text } = response
+  if (response.headers['content-type']?.startsWith('application/json') !== true) {
     if (text === 'ok') return null
     throw new SendFailure(`${prefix}received an error response from Slack: ${text.slice(0, 2_000)}`, false, 'clientError')
   }
@@ -216,7 +216,7 @@ function slackPlace(answer: Answer, prefix: string): ReceiverData | null {
     const error = String(said['error'])
     const isLimited = /^rate_?limited$/.test(error)
     const why = `${prefix}error response from Slack: ${error}`
-    throw new SendFailure(why, isLimited, isLimited ? 'rateLimited' : 'clientError', { waitMs: askedWaitMs(answer) })
+    throw new SendFailure(why, isLimited, isLimited ? 'rateLimited' : 'clientError', { waitMs: askedWaitMs(response) })
   }
   const { ts, channel } = said
   return typeof ts === 'string' && typeof channel === 'string' && ts !== '' && channel !== '' ? { threadTs: ts, channelId: channel } : null

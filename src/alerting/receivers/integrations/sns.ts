@@ -111,8 +111,8 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
     const request = await signed().catch((thrown: unknown) => {
       throw new SendFailure(`cannot log in to AWS: ${messageOf(thrown)}`, true, 'authError')
     })
-    const answer = await exchange(client, { ...request, body }, signal)
-    if (answer.status === 401 || answer.status === 403) account.forget()
-    accept(answer, { details: (_, text) => tag(text, 'Message') || text, limit: /<Code>Thrott/ })
+    const response = await exchange(client, { ...request, body }, signal)
+    if (response.status === 401 || response.status === 403) account.forget()
+    accept(response, { details: (_, text) => tag(text, 'Message') || text, limit: /<Code>Thrott/ })
   }
 }

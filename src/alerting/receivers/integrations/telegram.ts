@@ -1,6 +1,6 @@
 // Telegram. Source: alertmanager notify/telegram.
 import { always, bool, field, filePath, goDuration, int, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
@@ -71,12 +71,12 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       text,
     })
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`
-    const answer = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
-    const said = jsonObject(answer.text)
+    const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
+    const said = jsonObject(response.text)
     if (said['ok'] === true) return
-    const code = typeof said['error_code'] === 'number' ? said['error_code'] : answer.status
+    const code = typeof said['error_code'] === 'number' ? said['error_code'] : response.status
     const { retry_after: seconds } = (said['parameters'] ?? {}) as Readonly<Record<string, unknown>>
-    const why = `telegram: ${String(said['description'] ?? `unexpected status code ${answer.status}`)} (${code})`
+    const why = `telegram: ${String(said['description'] ?? `unexpected status code ${response.status}`)} (${code})`
     throw new SendFailure(why, true, reasonOf(code), { waitMs: typeof seconds === 'number' ? seconds * 1000 : 0 })
   }
 }

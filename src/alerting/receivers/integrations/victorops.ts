@@ -1,7 +1,7 @@
 // VictorOps. Source: alertmanager notify/victorops.
 import { always, field, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { groupHash, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, webUrl } from '../fields.ts'

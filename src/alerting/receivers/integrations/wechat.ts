@@ -3,7 +3,7 @@
 import { field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import { escapeQuery } from '../../../template/escape-text.ts'
-import { jsonObject } from '../answer.ts'
+import { jsonObject } from '../response.ts'
 import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
@@ -59,8 +59,8 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
   const refresh = async ({ texts, signal }: Attempt): Promise<void> => {
     const secret = texts.fill(secretOf(options.api_secret, options.api_secret_file, files, 'api_secret_file'))
     const query = `corpid=${escapeQuery(texts.fill(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
-    const answer = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
-    const given = jsonObject(answer.text)['access_token']
+    const response = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
+    const given = jsonObject(response.text)['access_token']
     if (typeof given !== 'string' || given === '') throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, false)
     token = given
     tokenAtMs = clock.monotonicMs()
@@ -83,9 +83,9 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
       msgtype: options.message_type,
       markdown: isMarkdown ? content : { content: '' },
     }
-    const answer = await exchange(client, { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json }, signal)
-    if (answer.status !== 200) throw new SendFailure(`unexpected status code ${answer.status}`, true, reasonOf(answer.status))
-    const { errcode, errmsg } = jsonObject(answer.text)
+    const response = await exchange(client, { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json }, signal)
+    if (response.status !== 200) throw new SendFailure(`unexpected status code ${response.status}`, true, reasonOf(response.status))
+    const { errcode, errmsg } = jsonObject(response.text)
     if (errcode === 0) return
     // 42001: the token has expired, 40014: it is no longer valid; the next attempt requests a new one
     const isExpired = errcode === 42_001 || errcode === 40_014

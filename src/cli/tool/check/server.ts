@@ -29,9 +29,9 @@ export async function checkServer(what: 'healthy' | 'ready', options: CheckServe
   const url = `${base.replace(/\/+$/, '')}/-/${what}`
   const connection = http.client(client)
   try {
-    const answer = await connection.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 1 << 20 })
-    if (answer.status !== 200) return fail(`check failed: URL=${base}, status=${answer.status}`)
-    io.printError(`  SUCCESS:  ${new TextDecoder().decode(answer.body)}`)
+    const response = await connection.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 1 << 20 })
+    if (response.status !== 200) return fail(`check failed: URL=${base}, status=${response.status}`)
+    io.printError(`  SUCCESS:  ${new TextDecoder().decode(response.body)}`)
     return exitCodes.success
   } catch (thrown) {
     return fail(messageOf(thrown))

@@ -69,24 +69,24 @@ async function importRule(group: RuleGroup, rule: RecordingRuleOptions, options:
     if (first < from) first += intervalMs
     const last = Math.min(Math.floor((blockStart + blocks.blockMs - 1) / 1000) * 1000, endMs)
     if (last < first) break
-    let answer: Awaited<ReturnType<CreateRulesIo['queryRange']>>
+    let response: Awaited<ReturnType<CreateRulesIo['queryRange']>>
     try {
-      answer = await io.queryRange(rule.expr, first, last, intervalMs)
+      response = await io.queryRange(rule.expr, first, last, intervalMs)
     } catch (thrown) {
       throw new PromhiveError('UNAVAILABLE', `query range: ${messageOf(thrown)}`, {}, thrown)
     }
-    for (const warning of answer.warnings) io.printError(`Range query returned warnings. warnings=${warning}`)
-    blocks.write(recorded(rule, group, answer.series))
-    io.progress?.(() => `${rule.name}: ${answer.series.length} series until ${timeText(last, true)}`)
+    for (const warning of response.warnings) io.printError(`Range query returned warnings. warnings=${warning}`)
+    blocks.write(recorded(rule, group, response.series))
+    io.progress?.(() => `${rule.name}: ${response.series.length} series until ${timeText(last, true)}`)
   }
 }
 
 /** Adds the name and labels of the rule to the series in a query result. */
-function recorded(rule: RecordingRuleOptions, group: RuleGroup, answer: readonly RangeSeries[]): BackfillSeries[] {
+function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readonly RangeSeries[]): BackfillSeries[] {
   const out = new Map<string, BackfillSeries>()
   const own: [string, string][] = []
   for (const pairs of [group.labels, rule.labels]) for (let i = 0; i < pairs.length; i += 2) own.push([pairs[i]!, pairs[i + 1]!])
-  for (const { labels, times, values } of answer) {
+  for (const { labels, times, values } of response) {
     const named = labelsFrom([...labelPairs(labels), ...own, [metricNameLabel, rule.name] as const])
     const key = labelsKey(named)
     const series = out.get(key) ?? { labels: named, columns: new SampleColumns(times.length) }

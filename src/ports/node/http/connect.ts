@@ -11,7 +11,7 @@ import { ProxyConnectError } from './errors.ts'
 import { proxyAuthorization } from './proxy-rules.ts'
 
 /** Limit of a proxy's answer to CONNECT. */
-const proxyAnswerBytesMax = 64 << 10
+const proxyResponseBytesMax = 64 << 10
 /** Number of TLS sessions that are kept for resumption, which saves both sides most of a handshake. */
 const tlsSessionsMax = 100
 
@@ -143,11 +143,11 @@ async function connectTunnel(socket: net.Socket, proxy: URL, { host, port }: Tar
   if (authorization !== null && !Object.keys(headers).some((name) => name.toLowerCase() === 'proxy-authorization'))
     head += `Proxy-Authorization: ${authorization}\r\n`
   socket.write(head + '\r\n', 'latin1')
-  const answer = await readUntil(socket, (bytes) => {
+  const response = await readUntil(socket, (bytes) => {
     const end = bytes.indexOf('\r\n\r\n')
     return end < 0 ? -1 : end + 4
   })
-  const [, status, reason] = /^HTTP\/1\.[01] (\d{3}) ?(.*)/.exec(answer.toString('latin1')) ?? []
+  const [, status, reason] = /^HTTP\/1\.[01] (\d{3}) ?(.*)/.exec(response.toString('latin1')) ?? []
   if (status === undefined) throw new Error('malformed HTTP response from the proxy')
   if (!status.startsWith('2')) throw new PromhiveError('UNAVAILABLE', reason || `proxy answered ${status}`, { status: Number(status) })
 }
@@ -163,18 +163,18 @@ async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Targe
   if (version !== 5) throw new Error(`socks: unexpected protocol version ${version}`)
   if (method === 2 && withPassword) {
     socket.write(Buffer.concat([Buffer.from([1, user.length]), user, Buffer.from([password.length]), password]))
-    const answer = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
-    if (answer[1] !== 0) throw new Error('socks: username/password authentication failed')
+    const response = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
+    if (response[1] !== 0) throw new Error('socks: username/password authentication failed')
   } else if (method !== 0) throw new Error('socks: no acceptable authentication methods')
   const name = Buffer.from(host)
   if (name.length > 255) throw new Error('socks: host name too long')
   socket.write(Buffer.concat([Buffer.from([5, 1, 0, 3, name.length]), name, Buffer.from([port >> 8, port & 255])]))
-  const answer = await readUntil(socket, (bytes) => {
+  const reply = await readUntil(socket, (bytes) => {
     if (bytes.length < 5) return -1
     const addressBytes = bytes[3] === 1 ? 4 : bytes[3] === 4 ? 16 : 1 + bytes[4]!
     return bytes.length < 6 + addressBytes ? -1 : 6 + addressBytes
   })
-  if (answer[1] !== 0) throw new Error(`socks connect: ${socksFailures[answer[1]!] ?? `unknown code ${answer[1]}`}`)
+  if (reply[1] !== 0) throw new Error(`socks connect: ${socksFailures[reply[1]!] ?? `unknown code ${reply[1]}`}`)
 }
 
 const socksFailures: Readonly<Record<number, string>> = {
@@ -205,7 +205,7 @@ function readUntil(socket: net.Socket, complete: (bytes: Buffer) => number): Pro
           if (length < bytes.length) socket.unshift(bytes.subarray(length))
           resolve(bytes.subarray(0, length))
         })
-      if (bytes.length > proxyAnswerBytesMax) settle(() => reject(new Error('answer of the proxy too long')))
+      if (bytes.length > proxyResponseBytesMax) settle(() => reject(new Error('answer of the proxy too long')))
     }
     const onEnd = (): void => settle(() => reject(new Error('unexpected EOF')))
     const onError = (error: Error): void => settle(() => reject(error))

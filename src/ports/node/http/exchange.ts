@@ -6,7 +6,7 @@ import type { Way } from './connect.ts'
 import { canceledError, deadlineError } from './errors.ts'
 
 /** `packed`: the body is in gzip or zstd, and in this buffer, which has to be freed after decompression. */
-export type RawAnswer = { status: number; headers: Record<string, string>; body: Uint8Array<ArrayBuffer>; packed?: BodyBuffer }
+export type RawResponse = { status: number; headers: Record<string, string>; body: Uint8Array<ArrayBuffer>; packed?: BodyBuffer }
 
 /** Memory for compressed bodies. */
 export const packedMemory = new BodyMemory()
@@ -121,7 +121,7 @@ export type Exchange = {
   readonly deadline: Deadline
   /** Whether the request may be sent again if a kept connection turns out to be closed. Then nobody knows whether the server has read it. */
   readonly repeatable: boolean
-  readonly resolve: (answer: RawAnswer) => void
+  readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void
   /** The connection that is working on it, which is told when the time is over. */
   carrier: { fail(why: Error): void } | null

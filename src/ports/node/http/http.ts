@@ -8,13 +8,13 @@
 import { limits } from '../../../base/limits.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { HttpClientOptions, OAuth2Options } from '../../../model/http-options.ts'
-import type { Http, HttpAnswer, HttpClient, HttpRequest } from '../../http.ts'
+import type { Http, HttpResponse, HttpClient, HttpRequest } from '../../http.ts'
 import { follow, isRedirect, requestError, requestHeaders, type Hop, type RequestHeaders } from '../../http-request.ts'
 import { parseHttpUrl } from '../../http-url.ts'
 import { countedDial, type DialCounts } from './counts.ts'
 import { failureReason } from './errors.ts'
 import type { Proxy, TlsConnect, Way } from './connect.ts'
-import { Deadline, ExchangeError, type RawAnswer, type WireRequest } from './exchange.ts'
+import { Deadline, ExchangeError, type RawResponse, type WireRequest } from './exchange.ts'
 import { CredentialFiles } from './files.ts'
 import { decompress } from './gunzip.ts'
 import { TokenSource } from './oauth2.ts'
@@ -95,12 +95,12 @@ class NodeHttpClient implements HttpClient {
     this.#preparable = this.#proxy === null && this.#tokens === null && !this.#tls.usesFiles && !usesFiles(options)
   }
 
-  async request(request: HttpRequest): Promise<HttpAnswer> {
+  async request(request: HttpRequest): Promise<HttpResponse> {
     const deadline = new Deadline(request.timeoutMs, request.signal)
     const prepared = this.#preparedFor(request)
     try {
       const first = prepared === undefined ? undefined : await this.#hop(request, prepared.hop, prepared, deadline)
-      const answer =
+      const response =
         first !== undefined && !isRedirect(first.status)
           ? first
           : await follow(
@@ -112,7 +112,7 @@ class NodeHttpClient implements HttpClient {
                   : this.#hop(request, hop, undefined, deadline),
               prepared?.hop.url,
             )
-      return await this.#finish(request, answer)
+      return await this.#finish(request, response)
     } finally {
       deadline.done()
     }
@@ -135,7 +135,7 @@ class NodeHttpClient implements HttpClient {
     return same ? known : undefined
   }
 
-  async #hop(request: HttpRequest, hop: Hop, prepared: Prepared | undefined, deadline: Deadline): Promise<RawAnswer> {
+  async #hop(request: HttpRequest, hop: Hop, prepared: Prepared | undefined, deadline: Deadline): Promise<RawResponse> {
     const { method, url } = hop
     try {
       if (deadline.over !== null) throw deadline.over
@@ -204,7 +204,7 @@ class NodeHttpClient implements HttpClient {
     }
   }
 
-  #send(request: HttpRequest, { way, wire }: Prepared, deadline: Deadline): Promise<RawAnswer> {
+  #send(request: HttpRequest, { way, wire }: Prepared, deadline: Deadline): Promise<RawResponse> {
     return this.#pool.exchange(
       way,
       wire,
@@ -215,13 +215,13 @@ class NodeHttpClient implements HttpClient {
     )
   }
 
-  async #finish(request: HttpRequest, answer: RawAnswer): Promise<HttpAnswer> {
-    const { status, headers, packed } = answer
-    const wireBytes = answer.body.length
-    if (packed === undefined) return { status, headers, body: answer.body, wireBytes }
+  async #finish(request: HttpRequest, response: RawResponse): Promise<HttpResponse> {
+    const { status, headers, packed } = response
+    const wireBytes = response.body.length
+    if (packed === undefined) return { status, headers, body: response.body, wireBytes }
     const unpack = isZstd(headers['content-encoding']) ? decompressZstd : decompress
     try {
-      return { status, headers, body: await unpack(answer.body, bodyBytesMax(request), request.into), wireBytes }
+      return { status, headers, body: await unpack(response.body, bodyBytesMax(request), request.into), wireBytes }
     } catch (thrown) {
       throw thrown instanceof PromhiveError ? withStatus(thrown, status) : thrown
     } finally {

@@ -6,10 +6,10 @@ import type * as net from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
-import { AnswerReader } from './response-parser.ts'
+import { ResponseReader } from './response-parser.ts'
 import { connect, type Way } from './connect.ts'
 import type { Dial } from './counts.ts'
-import { ExchangeError, isGone, packedMemory, type Exchange, type RawAnswer } from './exchange.ts'
+import { ExchangeError, isGone, packedMemory, type Exchange, type RawResponse } from './exchange.ts'
 
 /** How long idle connections are kept, as in Prometheus: longer than any usual scrape interval. */
 const idleMsMax = 300_000
@@ -44,7 +44,7 @@ export class Connection {
   /** Cancels the connecting. */
   #cancel: (() => void) | null
   #exchange: Exchange | null = null
-  #reader: AnswerReader | null = null
+  #reader: ResponseReader | null = null
   /** Whether the connection has delivered an answer before. */
   #used = false
 
@@ -64,7 +64,7 @@ export class Connection {
   start(exchange: Exchange): void {
     this.#exchange = exchange
     exchange.carrier = this
-    this.#reader = new AnswerReader(exchange.bytesMax, exchange.into ?? new BodyBuffer(), packedMemory.buffer())
+    this.#reader = new ResponseReader(exchange.bytesMax, exchange.into ?? new BodyBuffer(), packedMemory.buffer())
     if (this.#socket === null) return // the request is sent when the connection is established
     this.#socket.ref()
     this.#send(this.#socket, exchange)
@@ -152,7 +152,7 @@ export class Connection {
     return true
   }
 
-  #answered(exchange: Exchange, { status, headers, body, packed }: AnswerReader, usable: boolean): void {
+  #answered(exchange: Exchange, { status, headers, body, packed }: ResponseReader, usable: boolean): void {
     this.#exchange = null
     this.#reader = null
     this.#used = true
@@ -160,9 +160,9 @@ export class Connection {
     exchange.deadline.onOver = null
     if (usable) this.idleUntilMs = performance.now() + Math.min(idleMs(headers['keep-alive']), this.#pool.limits.idleMs)
     this.#pool.release(this, usable)
-    const answer: RawAnswer = { status, headers, body: body.view() }
-    if (body === packed) answer.packed = packed
-    exchange.resolve(answer)
+    const response: RawResponse = { status, headers, body: body.view() }
+    if (body === packed) response.packed = packed
+    exchange.resolve(response)
   }
 }
 

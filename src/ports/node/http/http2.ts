@@ -175,7 +175,7 @@ class Streaming {
     this.#over = over
     this.#body = exchange.into ?? new BodyBuffer()
     exchange.carrier = this
-    stream.on('response', (headers, _, raw?: unknown) => this.#answer(headers, raw))
+    stream.on('response', (headers, _, raw?: unknown) => this.#respond(headers, raw))
     stream.on('data', (bytes: Buffer) => this.#take(bytes))
     stream.on('trailers', (headers) => this.#trail(headers))
     stream.on('end', () => this.#finish())
@@ -203,7 +203,7 @@ class Streaming {
     reject(deadline.over === why && !started ? why : new ExchangeError(why, this.#status))
   }
 
-  #answer(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
+  #respond(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
     this.#status = Number(headers[':status'])
     // Uses the raw headers, to find the first value of a repeated one
     const list = Array.isArray(raw) ? (raw as string[]) : Object.entries(headers).flatMap(([name, value]) => [name, String(value)])
@@ -238,8 +238,8 @@ class Streaming {
     this.#settle()
     deadline.onOver = null
     this.#over('done')
-    const answer = { status: this.#status, headers: this.#headers, body: this.#body.view() }
-    resolve(this.#packed === undefined ? answer : { ...answer, packed: this.#packed })
+    const response = { status: this.#status, headers: this.#headers, body: this.#body.view() }
+    resolve(this.#packed === undefined ? response : { ...response, packed: this.#packed })
   }
 
   #settle(): void {

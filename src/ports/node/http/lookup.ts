@@ -13,7 +13,7 @@ import { nodeResolver } from '../resolver.ts'
 export type HostLookup = (host: string) => Promise<readonly string[]>
 
 /** If a name server answers only one of the two questions, the other answer is awaited for this time. */
-const secondAnswerMs = 300
+const secondResponseMs = 300
 /** Limit of lookups by the system, which leaves some threads for files. */
 const systemLookupsMax = Math.max(2, Number(process.env['UV_THREADPOOL_SIZE'] ?? 4) - 2)
 
@@ -42,16 +42,16 @@ export const machineNames: HostLookup = (host) => (machine ??= hostLookup())(hos
 /** Asks for addresses of both families. Returns [] if the name does not exist. */
 async function askBoth(resolver: Resolver, host: string): Promise<readonly string[]> {
   const ask = async (type: 'A' | 'AAAA'): Promise<readonly string[]> => (await resolver.resolve(host, type)).map(({ address }) => address)
-  const answers: (readonly string[])[] = []
-  const asked = [ask('A'), ask('AAAA')].map(async (one) => void answers.push(await one))
+  const responses: (readonly string[])[] = []
+  const asked = [ask('A'), ask('AAAA')].map(async (one) => void responses.push(await one))
   let timer: NodeJS.Timeout | undefined
-  const first = Promise.any(asked).then(() => new Promise<void>((resolve) => (timer = setTimeout(resolve, secondAnswerMs).unref())))
+  const first = Promise.any(asked).then(() => new Promise<void>((resolve) => (timer = setTimeout(resolve, secondResponseMs).unref())))
   const all = Promise.allSettled(asked)
   await Promise.race([all, first]).catch(() => {})
   // After an answer without addresses, continues to wait for the other one
-  if (answers.flat().length === 0) {
+  if (responses.flat().length === 0) {
     const failed = (await all).find((one) => one.status === 'rejected')
-    if (failed !== undefined && answers.flat().length === 0) {
+    if (failed !== undefined && responses.flat().length === 0) {
       const { code } = ((failed.reason as Error).cause ?? {}) as { code?: string }
       // Without a name server, and for names that are not in DNS, the system may know the name
       if (code !== 'ECONNREFUSED' && code !== 'EBADNAME' && !/\.local\.?$/i.test(host))
@@ -59,7 +59,7 @@ async function askBoth(resolver: Resolver, host: string): Promise<readonly strin
     }
   }
   clearTimeout(timer)
-  return answers.flat()
+  return responses.flat()
 }
 
 function lookupError(hostname: string, code: string, cause: unknown): Error {

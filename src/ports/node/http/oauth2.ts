@@ -2,7 +2,7 @@
 import { createPrivateKey, randomUUID, sign, type KeyObject } from 'node:crypto'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { OAuth2Options } from '../../../model/http-options.ts'
-import type { HttpAnswer, HttpClient } from '../../http.ts'
+import type { HttpResponse, HttpClient } from '../../http.ts'
 import { byteText } from '../../http-request.ts'
 import type { CredentialFiles } from './files.ts'
 
@@ -73,9 +73,9 @@ export class TokenSource {
     const form = this.#form({ grant_type: 'client_credentials', scope: o.scopes.join(' ') })
     const basic = Buffer.from(`${escaped(byteText(o.clientId))}:${escaped(secret)}`).toString('base64')
     if (this.#style !== 'body') {
-      const answer = await this.#post(form, { authorization: `Basic ${basic}` }, timeoutMs)
-      if (this.#style === 'header' || (answer.status >= 200 && answer.status < 300)) {
-        const token = readToken(answer)
+      const response = await this.#post(form, { authorization: `Basic ${basic}` }, timeoutMs)
+      if (this.#style === 'header' || (response.status >= 200 && response.status < 300)) {
+        const token = readToken(response)
         this.#style = 'header'
         return token
       }
@@ -98,7 +98,7 @@ export class TokenSource {
     return form
   }
 
-  async #post(form: Form, headers: Readonly<Record<string, string>>, timeoutMs: number): Promise<HttpAnswer> {
+  async #post(form: Form, headers: Readonly<Record<string, string>>, timeoutMs: number): Promise<HttpResponse> {
     try {
       return await this.#client.request({
         method: 'POST',
@@ -122,10 +122,11 @@ function escaped(bytes: string): string {
     .replaceAll(' ', '+')
 }
 
-function readToken(answer: HttpAnswer): Token {
-  const text = Buffer.from(answer.body).toString('utf8')
-  if (answer.status < 200 || answer.status > 299) throw failure(`cannot fetch token: ${answer.status}\nResponse: ${text.slice(0, 4096)}`)
-  const type = (answer.headers['content-type'] ?? '').split(';')[0]!.trim()
+function readToken(response: HttpResponse): Token {
+  const text = Buffer.from(response.body).toString('utf8')
+  if (response.status < 200 || response.status > 299)
+    throw failure(`cannot fetch token: ${response.status}\nResponse: ${text.slice(0, 4096)}`)
+  const type = (response.headers['content-type'] ?? '').split(';')[0]!.trim()
   let fields: Record<string, unknown>
   try {
     fields =

@@ -8,7 +8,7 @@ import type { ConnectionLimits } from '../../../model/http-options.ts'
 import type { BodyBuffer } from '../../body-buffer.ts'
 import type { Way } from './connect.ts'
 import type { Dial } from './counts.ts'
-import type { Deadline, Exchange, RawAnswer, WireRequest } from './exchange.ts'
+import type { Deadline, Exchange, RawResponse, WireRequest } from './exchange.ts'
 import { Connection, type ConnectionOwner } from './http1.ts'
 import { SharedConnection, type SharedOwner } from './http2.ts'
 
@@ -48,7 +48,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     into: BodyBuffer | undefined,
     deadline: Deadline,
     repeatable: boolean,
-  ): Promise<RawAnswer> {
+  ): Promise<RawResponse> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== null) return reject(new PromhiveError('UNAVAILABLE', 'http: client closed'))
       if (deadline.over !== null) return reject(deadline.over)

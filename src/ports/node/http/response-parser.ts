@@ -25,7 +25,7 @@ const LF = 10
 const header = /^([!#$%&'*+\-.^_`|~0-9A-Za-z ]+):([\t\x20-\x7e\x80-\xff]*)$/
 const notAscii = /[\x80-\xff]/
 
-export class AnswerReader {
+export class ResponseReader {
   status = 0
   /** Names in lower case. If a header is repeated, the first value counts, as in Go's `Header.Get`. */
   headers: Record<string, string> = noHeaders()
@@ -127,7 +127,7 @@ export class AnswerReader {
       this.#keep(bytes, at, end)
       // If the other side does not speak HTTP, its first line may never end
       if (this.#state === state.status && !startsLikeHttp(this.#carry, this.#carryLength))
-        throw malformedAnswer(this.#carry.toString('latin1', 0, this.#carryLength))
+        throw malformedResponse(this.#carry.toString('latin1', 0, this.#carryLength))
       return end
     }
     let line: string
@@ -178,10 +178,10 @@ export class AnswerReader {
   #statusLine(line: string): void {
     // HTTP/1.1 200, and possibly a reason
     const match = /^HTTP\/([01])\.(\d) +(\d{3})(?: .*)?$/s.exec(line)
-    if (match === null) throw malformedAnswer(line)
+    if (match === null) throw malformedResponse(line)
     this.#version = Number(match[1]) * 10 + Number(match[2])
     this.status = Number(match[3])
-    if (this.status < 100) throw malformedAnswer(line)
+    if (this.status < 100) throw malformedResponse(line)
     this.#state = state.headers
   }
 
@@ -331,7 +331,7 @@ function broken(why: string): Error {
   return new Error(`net/http: HTTP/1.x transport connection broken: ${why}`)
 }
 
-function malformedAnswer(line: string): Error {
+function malformedResponse(line: string): Error {
   return broken(`malformed HTTP response ${JSON.stringify(line.slice(0, 100))}`)
 }
 

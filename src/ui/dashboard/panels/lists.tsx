@@ -1,5 +1,5 @@
 // Panels that list active alerts or dashboards of this server.
-import type { AlertsData } from '../../../../protocols/http/prometheus-answers.ts'
+import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
 import { useApi } from '../../load.ts'
 import { Problem, State } from '../../parts/elements.tsx'

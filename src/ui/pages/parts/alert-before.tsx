@@ -1,5 +1,5 @@
 // Events in the half hour before an alert: restarts, failed targets, reloaded configurations, and other alerts.
-import type { RulesData } from '../../../../protocols/http/prometheus-answers.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { nowMs } from '../../clock.ts'
 import { smallest } from '../../extremes.ts'
 import { useApi } from '../../load.ts'

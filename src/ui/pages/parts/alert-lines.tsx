@@ -1,6 +1,6 @@
 // The lines of /alerts. Each is an alert, or all alerts with the same name, and opens on a click.
 import { useMemo, useState } from 'preact/hooks'
-import type { DecisionAnswer } from '../../../../protocols/http/decision-answers.ts'
+import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import { smallest } from '../../extremes.ts'
 import { quietText, Unreached, type Known } from '../../parts/decisions.tsx'
 import { Button, Labels, Long, State, WebLink } from '../../parts/elements.tsx'
@@ -11,7 +11,7 @@ import { useUnit } from '../../use-unit.ts'
 import { valueText } from '../../values.ts'
 import { linesOf, receiversOf, spreadOf, type Row } from './alert-rows.ts'
 
-type Shared = Readonly<{ lost: ReadonlyMap<string, DecisionAnswer>; known: Known }>
+type Shared = Readonly<{ lost: ReadonlyMap<string, DecisionResponse>; known: Known }>
 
 export function AlertLines({ rows, isGrouped, ...shared }: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
   const lines = useMemo(() => linesOf(rows, isGrouped), [rows, isGrouped])

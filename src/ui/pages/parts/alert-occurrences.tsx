@@ -1,6 +1,6 @@
 // The times when an alert was firing in the last thirty days.
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { SeriesData } from '../../../../protocols/http/prometheus-answers.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { alertsSelector } from '../../alerts-of-alertmanager.ts'
 import { nowMs } from '../../clock.ts'
 import { useApi } from '../../load.ts'

@@ -1,6 +1,6 @@
 // A summary of an alert's notifications: who was notified, who was not, and why. Single decisions open on a click.
 import { useState } from 'preact/hooks'
-import type { DecisionsAnswer } from '../../../../protocols/http/decision-answers.ts'
+import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
 import { alertsOf, finderOf, type SentGroup } from '../../alerts-of-alertmanager.ts'
 import { nowMs } from '../../clock.ts'
 import { condensed } from '../../condensed-decisions.ts'
@@ -17,7 +17,7 @@ export function Told({ labels, isFiring }: { labels: LabelSet; isFiring: boolean
   const filter = Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex: false, isEqual: true }))
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)
-  const decided = useApi<DecisionsAnswer>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)
+  const decided = useApi<DecisionsResponse>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)
   const groupsAnswer = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
   const sent = alertsOf(groupsAnswer?.data ?? [])
   const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []

@@ -1,7 +1,7 @@
 // The newest notifications of an Alertmanager, including failed and suppressed ones, each with its reason.
 import type { ComponentChildren } from 'preact'
 import { useChoices, useParameter } from '../../address.ts'
-import type { HistoryAnswer } from '../../../../protocols/http/decision-answers.ts'
+import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { useApi } from '../../load.ts'
 import { alertmanagerPath } from '../../where-alertmanagers-are.ts'
 import { DecisionList, wordOf, type Known } from '../../parts/decisions.tsx'
@@ -14,7 +14,7 @@ const ordinary = ['sent', 'failed']
 export function History({ known, children }: { known: Known; children: ComponentChildren }) {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('decision')
-  const { answer, problem } = useApi<HistoryAnswer>(
+  const { answer, problem } = useApi<HistoryResponse>(
     alertmanagerPath('api/promhive/history'),
     { decision: chosen.length === 0 ? ordinary : chosen, ...(search !== '' && { search }) },
     10_000,

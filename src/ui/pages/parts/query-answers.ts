@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { againMs, ask, isPassing } from '../../api.ts'
 import { nowMs, useClockOffset } from '../../clock.ts'
 import { columnOf } from '../../columns.ts'
-import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-answers.ts'
+import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 
 export type Asked = Readonly<{
   exprs: readonly string[]

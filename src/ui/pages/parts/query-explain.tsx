@@ -5,7 +5,7 @@ import { ask } from '../../api.ts'
 import { useApi } from '../../load.ts'
 import { Problem, State } from '../../parts/elements.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
-import type { WireSeries } from '../../../../protocols/http/prometheus-answers.ts'
+import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 
 export function Explain({ exprs, timeMs }: { exprs: readonly string[]; timeMs: number | null }) {
   return exprs.filter((expr) => expr.trim() !== '').map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)

@@ -8,7 +8,7 @@ import type { Line } from '../../parts/graph.tsx'
 import { isOn } from '../../settings.ts'
 import { countText, timeText } from '../../text.ts'
 import { useUnit } from '../../use-unit.ts'
-import type { WireSeries } from '../../../../protocols/http/prometheus-answers.ts'
+import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from './query-answers.ts'
 import { ResultTable } from './query-table.tsx'
 

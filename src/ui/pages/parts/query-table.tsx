@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks'
 import { Button, CommonLabels, Filter, matches } from '../../parts/elements.tsx'
 import { fewRows, LongTable } from '../../parts/long-table.tsx'
 import { commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
-import type { WireSeries } from '../../../../protocols/http/prometheus-answers.ts'
+import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 
 /** Names of series, which are formatted on demand: of ten thousand rows, forty are visible. */
 const names = new WeakMap<WireSeries, string>()

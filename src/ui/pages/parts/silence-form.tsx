@@ -1,7 +1,7 @@
 // The form for creating or changing a silence. It shows the affected alerts during typing.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { ask, tell } from '../../api.ts'
-import type { DecisionAnswer } from '../../../../protocols/http/decision-answers.ts'
+import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SentAlert } from '../../alerts-of-alertmanager.ts'
 import { nowMs } from '../../clock.ts'
 import { draft, keepDraft } from '../../drafts.ts'
@@ -136,7 +136,7 @@ export function SilenceForm({
 /** The alerts that these matchers select, and the notifications sent about them. Requested after a pause in typing. */
 function useMatches(text: string, setProblem: (text: string) => void) {
   const [found, setFound] = useState<readonly SentAlert[] | null>(null)
-  const [notifications, setNotifications] = useState<readonly DecisionAnswer[]>([])
+  const [notifications, setNotifications] = useState<readonly DecisionResponse[]>([])
   useEffect(() => {
     setFound(null)
     setNotifications([])
@@ -150,7 +150,7 @@ function useMatches(text: string, setProblem: (text: string) => void) {
         (thrown: unknown) => own.signal.aborted || setProblem(String((thrown as Error).message)),
       )
       // only Promhive's Alertmanager stores decisions
-      ask<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionAnswer[] }>[] }>>(
+      ask<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionResponse[] }>[] }>>(
         alertmanagerPath('api/promhive/decisions'),
         { filter },
         own.signal,
@@ -197,7 +197,7 @@ function Matches({ found, notifications }: ReturnType<typeof useMatches>) {
 const weekMs = 7 * 86_400_000
 
 /** The notifications of the last week, from newest to oldest. */
-const messagesOf = (decisions: readonly DecisionAnswer[]): readonly DecisionAnswer[] =>
+const messagesOf = (decisions: readonly DecisionResponse[]): readonly DecisionResponse[] =>
   decisions
     .filter(({ decision, at }) => decision === 'sent' && nowMs() - Date.parse(at) < weekMs)
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))

@@ -17,7 +17,7 @@ export type WireSeries = Readonly<{
   /** An extension of Promhive: one entry per step. NaN and infinities, which JSON can't represent, are texts. */
   column?: readonly (number | string | null)[]
 }>
-/** The series in the answer to a query. */
+/** The series in the response to a query. */
 export type SeriesData = Readonly<{ result: readonly WireSeries[] }>
 export type QueryData =
   | (SeriesData & Readonly<{ resultType: 'vector' }>)
@@ -160,10 +160,10 @@ export type TsdbStatusData = Readonly<{
 export type FeaturesData = Readonly<Record<string, Readonly<Record<string, boolean>>>>
 export type NotificationData = Readonly<{ text: string; date: string; active: boolean }>
 
-/** The answer of /api/promhive/discovered: for each scrape pool, the number of targets that match the search. Pools without matches are omitted. */
+/** The response of /api/promhive/discovered: for each scrape pool, the number of targets that match the search. Pools without matches are omitted. */
 export type DiscoveredCounts = Readonly<Record<string, Readonly<{ kept: number; dropped: number }>>>
 
-/** The answer of /api/promhive/alert_counts. */
+/** The response of /api/promhive/alert_counts. */
 export type AlertCounts = Readonly<{
   firing: number
   pending: number

@@ -1,7 +1,7 @@
 // Answers of an Alertmanager about its decisions, at /api/promhive/decisions and /api/promhive/history.
 
 /** A decision about a group of alerts: to notify or not. */
-export type DecisionAnswer = Readonly<{
+export type DecisionResponse = Readonly<{
   decision: string
   at: string
   /** The last time, if the same decision was repeated. */
@@ -14,16 +14,16 @@ export type DecisionAnswer = Readonly<{
   alertsLeftOut?: number
 }>
 
-export type DecisionsAnswer = Readonly<{
+export type DecisionsResponse = Readonly<{
   groups: readonly Readonly<{
     group: string
     receiver: string | null
     /** Null if the group no longer exists, because all its alerts were resolved. */
     nextLookAt: string | null
-    decisions: readonly DecisionAnswer[]
+    decisions: readonly DecisionResponse[]
   }>[]
   groupsLeftOut: number
 }>
 
 /** Sorted from newest to oldest. */
-export type HistoryAnswer = Readonly<{ decisions: readonly DecisionAnswer[]; decisionsLeftOut: number }>
+export type HistoryResponse = Readonly<{ decisions: readonly DecisionResponse[]; decisionsLeftOut: number }>

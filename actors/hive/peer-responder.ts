@@ -13,7 +13,7 @@ import { filesBelow } from './replica-fetcher.ts'
 import type { OwnReplicas } from './hive-holders.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
 
-export type PeerAnswersDependencies = Readonly<{
+export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
   replicas: Pick<ShardReplicas, 'isInUse'>
   own: OwnReplicas
@@ -43,12 +43,12 @@ const askable = new Map<string, Operation<unknown, unknown>>(
 /** Files for another node's replica are removed if it has not read them for this time. */
 const forgottenMs = 600_000
 
-export class PeerAnswers {
-  readonly #deps: PeerAnswersDependencies
+export class PeerResponder {
+  readonly #deps: PeerResponderDependencies
   readonly #given = new Map<string, Given>()
   readonly #startMs: number
 
-  constructor(deps: PeerAnswersDependencies) {
+  constructor(deps: PeerResponderDependencies) {
     this.#deps = deps
     this.#startMs = deps.clock.monotonicMs()
     deps.disk.remove(this.#root)
@@ -63,7 +63,7 @@ export class PeerAnswers {
     return `${this.#deps.dataDirectory}/promhive/outgoing`
   }
 
-  async answer(request: PeerRequest, gone: Cancellation): Promise<unknown> {
+  async respond(request: PeerRequest, gone: Cancellation): Promise<unknown> {
     switch (request.kind) {
       case 'ask': {
         const operation = askable.get(request.operation)

@@ -1,19 +1,19 @@
-// Waits for the answers of streams to messages that they are to store. The library's own requests cost several times as much: each makes an error with a
+// Waits for the responses of streams to messages that they are to store. The library's own requests cost several times as much: each makes an error with a
 // stack, and two timers.
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
-type Waiting = Readonly<{ untilMs: number; resolve: (answer: Msg | null) => void; reject: (why: PromhiveError) => void }>
+type Waiting = Readonly<{ untilMs: number; resolve: (response: Msg | null) => void; reject: (why: PromhiveError) => void }>
 
 const noResponders = 503
 const pollEveryMs = 500
 
-export class StoreAnswers {
+export class StoreResponses {
   readonly #connection: NatsConnection
   readonly #clock: Clock
   readonly #inbox: string
-  /** By the number at the end of the subject that the answer goes to. */
+  /** By the number at the end of the subject that the response goes to. */
   readonly #waiting = new Map<string, Waiting>()
   #requests = 0
   #isPolling = false
@@ -52,7 +52,7 @@ export class StoreAnswers {
     })
   }
 
-  /** Fails all waiting requests, because answers that were being sent when the connection broke never arrive. */
+  /** Fails all waiting requests, because responses that were being sent when the connection broke never arrive. */
   lost(): void {
     this.#giveUp('the connection to NATS was lost', () => true)
   }

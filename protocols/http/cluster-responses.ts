@@ -1,4 +1,4 @@
-// The answer of /api/v1/cluster: plain data for `promhive cluster` and status pages.
+// The response of /api/v1/cluster: plain data for `promhive cluster` and status pages.
 
 export type ClusterNodeStatus = Readonly<{
   number: number

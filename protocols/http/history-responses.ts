@@ -1,4 +1,4 @@
-// The answer of /api/promhive/history, about the bucket. Times are in ms since 1970.
+// The response of /api/promhive/history, about the bucket. Times are in ms since 1970.
 
 export type HistoryOverview = Readonly<{
   /** `s3://name/prefix` or a directory. */

@@ -23,7 +23,7 @@ const [successType, statusType] = [file('ExportMetricsServiceResponse'), file('S
 const codes: Readonly<Record<number, number>> = { 400: 3, 404: 5, 413: 8, 415: 3, 500: 13, 503: 14 }
 
 /** @param contentType of the request, without parameters. Requests that are neither JSON nor protobuf get plain text. */
-export function otlpAnswer(
+export function otlpResponse(
   { status, message, rejected }: OtlpOutcome,
   contentType: string,
 ): Readonly<{ contentType: string; body: string | Uint8Array }> {

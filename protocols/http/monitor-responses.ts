@@ -1,4 +1,4 @@
-// The answer of /api/v1/status/monitors.
+// The response of /api/v1/status/monitors.
 
 /** `used`: it is scraped or evaluated. `rejected`: it is invalid. `unselected`: the selectors exclude it. `waiting`: a Secret is still being read. */
 export type MonitorState = 'used' | 'rejected' | 'unselected' | 'waiting'
