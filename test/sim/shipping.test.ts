@@ -154,9 +154,9 @@ function firstWindow({ bucketDisk }, model: StorageModel) {
   return [metas.find(({ minTime }) => minTime === startMs)?.stats.numSamples, times.filter((time) => time < startMs + rangeMs).length]
 }
 
-it('a window that a restored block begins is uploaded when it is complete', async () => {
+it.each([1, rangeMs])('a window that begins with a restored block of %i ms is uploaded when it is complete', async (spanMs) => {
   const opened = await open()
-  writeBlock(opened.world.disk, '/data', [{ labels: { __name__: 'restored' }, samples: [[startMs, 1]] }])
+  writeBlock(opened.world.disk, '/data', [{ labels: { __name__: 'restored' }, samples: [[startMs, 1]] }], { maxTime: startMs + spanMs })
   const model = new StorageModel()
   await appendUntil(opened, model, startMs + 3 * rangeMs)
   const [uploaded, sent] = firstWindow(opened, model)

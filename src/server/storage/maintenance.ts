@@ -96,8 +96,9 @@ export class Maintenance {
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
     const listed = written.ended === 0 ? responses : await workers.requestAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((response) => response.blocks.map(({ meta }) => meta))]
-    // Heads are empty after a restore or a takeover, whose last block ends in the middle of a window. The rest of that window is yet to come
-    const headFromMs = written.headFromMs < Infinity ? written.headFromMs : largest(blocks.map(({ maxTime }) => maxTime))
+    // Heads are empty after a restore or a takeover, and the last window may get more samples. Its blocks do not tell: one of late samples spans the
+    // whole window.
+    const headFromMs = written.headFromMs < Infinity ? written.headFromMs : largest(blocks.map(({ maxTime }) => maxTime)) - 1
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
     const directory = this.shipping?.directory
     if (directory && uploadedUntilMs !== null) {
