@@ -44,7 +44,10 @@ const matcher = (name: string, value: string, operator = '='): string => `${name
 
 /** About the targets and rules, at the present time. */
 export const liveQuestions: readonly Question[] = [
-  ...['{job="node",__name__=~"open_files|wait.*|generation|up"}', '{__name__=~".+:.+"}', 'ALERTS'].map((text) => query({ query: text })),
+  ...['{job="node",__name__=~"open_files|wait.*|generation|up"}', '{__name__=~".+:.+"}', 'ALERTS'].map((text) => ({
+    text,
+    request: requests.present(text),
+  })),
   { text: 'federation', request: requests.federation('{__name__=~"open_files|wait.*|.+:.+"}') },
 ]
 

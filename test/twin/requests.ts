@@ -29,6 +29,12 @@ export const query =
     return numbersOf(body)
   }
 
+/** An instant query at each server's present time, which is left out. */
+export const present =
+  (text: string): Request =>
+  async (server) =>
+    new Map(Array.from(await query({ query: text })(server), ([series, numbers]) => [series, numbers.slice(1)]))
+
 /** Series, label names or label values. An entry that is returned twice has two marks. */
 export const list =
   (path: string, form: Readonly<Record<string, string>>): Request =>

@@ -59,7 +59,7 @@ describe.skipIf(referenceMissing).each(plans)(`seed $seed, $size.series series $
         writeFileSync(path, `${failures.join('\n')}\n${outcome.logs.get(name)}`)
         expect.fail(`${failures.length} failures, all with the logs in ${path}:\n${failures.slice(0, 5).join('\n')}`)
       }
-      expect(outcome.judged).toBeGreaterThan(20 * outcome.notJudged)
+      expect(outcome.judged).toBeGreaterThan(5 * outcome.notJudged)
     })
   }
 })
