@@ -152,7 +152,7 @@ export class History {
     if (series.buckets.length === 0 || rng.chance(0.01)) {
       series.buckets = new Array(isCustom ? 4 : 2 + rng.below(4)).fill(0)
       series.value = rng.below(3)
-    } else if (!isCustom && series.buckets.length < 10 && rng.chance(0.01)) series.buckets.push(0)
+    } else if (!isCustom && series.buckets.length < 10 && rng.next() < 0.01) series.buckets.push(0)
     const isGauge = series.kind === 'native gauge'
     const counts = (series.buckets = series.buckets.map((count) => (isGauge ? 0 : count) + rng.below(6)))
     const total = counts.reduce((sum, count) => sum + count, 0)
