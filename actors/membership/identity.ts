@@ -1,4 +1,5 @@
-// A node's permanent identity, by which it returns to its hive as the same member.
+// Stores a node's permanent identity, so that it rejoins its hive as the same member after a restart. The file has the hive's random id,
+// the hive's name and the node's number.
 //
 //   ‹data›/promhive/member.json   {hive, called, number}
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -9,7 +10,7 @@ import { replaceFile, type Disk } from '../../src/ports/disk.ts'
 const identityShape = object({ hive: text, called: text, number: count })
 export type Identity = ReturnType<typeof identityShape>
 
-/** The identity of the node that a data directory belongs to; null: it never was in a hive. @throws PromhiveError STORAGE_CORRUPT */
+/** Returns null if the data directory has never belonged to a hive. @throws PromhiveError STORAGE_CORRUPT */
 export function readIdentity(disk: Disk, directory: string): Identity | null {
   const path = `${directory}/member.json`
   if (!disk.exists(path)) return null

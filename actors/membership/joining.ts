@@ -1,4 +1,5 @@
-// How a node becomes a member: it founds a hive, joins one, or returns to its own.
+// Makes a node a member at startup. It reads the hive's table from NATS, founds the hive by writing a first table if there is none, and
+// then adds or updates its own entry. A returning member does not wait for NATS: it can start from the table on its disk.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -12,7 +13,7 @@ import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable } from './local-table.ts'
 
 export type MembershipOptions = Readonly<{
-  /** ‹data›/promhive. */
+  /** The directory ‹data›/promhive. */
   directory: string
   /** Name of the hive on its NATS servers. */
   hive: string
@@ -20,27 +21,27 @@ export type MembershipOptions = Readonly<{
   zone: string
   /** Where others reach this node's HTTP server. */
   address: string
-  /** The current address, and SHA-256 of the HTTP server's certificate, '' for none. Default: always `address`, without a certificate. */
+  /** Returns the current address and the SHA-256 of the HTTP server's certificate ('' for none). Default: `address`, no certificate. */
   reachedBy?: () => ReachedBy
   /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
   setDataAside: (() => Promise<void>) | null
-  /** Shards, and replicas of each, of a hive that this node founds. */
+  /** The number of shards and of replicas per shard. Both apply only if this node founds the hive. */
   shards: number
   copies: number
-  /** Number of slots for work; default: as many as 64 nodes need. */
+  /** Number of slots that targets and rule groups are hashed into. The default is enough for 64 nodes. */
   workSlots?: number
 }>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
 export type MembershipDependencies = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
 
-/** Every member answers on this subject, whether the servers have the table or not. */
+/** Every member responds on this subject, so that a new node does not found a second hive after NATS has lost the table. */
 export const hereSubject = 'hive.here'
 const hereMs = 1_000
 const againMs = 1_000
 const joinDeadlineMs = 60_000
 const nodesMax = 64
 
-/** Founds a hive if the servers have none, joins an existing one, or returns to it as the same node. Throws with a reason if that is impossible. */
+/** Founds a hive if NATS has none, joins the existing one, or rejoins it as the same node. Throws with the reason if it cannot. */
 export async function join(
   options: MembershipOptions,
   deps: MembershipDependencies,
@@ -55,7 +56,7 @@ export async function join(
   try {
     found = await untilAvailable(deps, () => localTable.refresh(), known !== null && localTable.table !== null ? 0 : joinDeadlineMs)
   } catch (thrown) {
-    // a member continues with its stored table
+    // A returning member can start without NATS, from the table on its disk.
     if (known === null || localTable.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
     deps.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
     return { number: known.number, localTable }
@@ -66,7 +67,7 @@ export async function join(
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
         'If a new node has founded that hive, see "A new node on empty servers" in docs/hive.md',
     )
-  // a member continues as if the servers were unavailable, until it is known that the hive does not use other servers
+  // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts finds out.
   if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable }
   if (found === null && (await isAnybodyHere(deps))) {
     deps.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
@@ -114,7 +115,7 @@ export function reachedBy({ address, reachedBy: now }: MembershipOptions): Reach
 }
 
 /**
- * Adds this node to the table, or updates its entry. The first node has a replica of every shard from the start.
+ * Adds this node to the table, or updates its entry. The founding node gets a replica of every shard and all the work.
  * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
  */
 async function enter(localTable: LocalTable, options: MembershipOptions, known: Identity | null): Promise<number | null> {
@@ -123,7 +124,8 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
   let number = known?.number ?? 0
   let isTooLate = false
   await localTable.change((table) => {
-    // the node may already have an entry, if it missed the response or lost its disk: with a second number, the first one's shards would have no node
+    // A node without an identity may already have an entry, if it missed the response to its write or lost its disk. It reuses that number,
+    // because the shards assigned to it would otherwise have no node.
     const before =
       known === null
         ? table.nodes.find((one) => one.name === name && one.address === address && one.state !== 'left')
@@ -147,13 +149,13 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
   return isTooLate ? null : number
 }
 
-/** Whether members of the hive are connected to these servers, which may have no table. If there are none, the servers answer immediately. */
+/** Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately. */
 async function isAnybodyHere({ bus }: MembershipDependencies): Promise<boolean> {
   try {
     await bus.request(hereSubject, { body: null }, hereMs)
     return true
   } catch (thrown) {
-    // UNAVAILABLE: no member listens; another error: one listens but does not answer
+    // UNAVAILABLE means that nobody subscribes. Any other error means that a member subscribes but did not respond.
     if (thrown instanceof PromhiveError) return thrown.code !== 'UNAVAILABLE'
     throw thrown
   }

@@ -1,16 +1,18 @@
-// Determines which nodes are alive by their heartbeats. A node that does not even receive its own heartbeats has no contact: it can't know which others are down, so their states do not change.
+// Tracks the heartbeats of all nodes, to tell which are alive, which shards they claim to lead, and how far their clocks are off. A node
+// also receives its own heartbeats through NATS. When these stop, it is partitioned and cannot know which others are down, so their states
+// are frozen until it reconnects.
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
-/** Silence after which others take over a node's targets and rule groups. */
+/** Time without a heartbeat after which others take over a node's targets and rule groups. */
 export const unresponsiveMs = 5_000
-/** The silence after which a node's replicas of shards are replaced by new ones on other nodes. */
+/** Time without a heartbeat after which a node's replicas are replaced by new ones on other nodes. */
 export const lostMs = 60_000
 const partitionedMs = 3_000
-/** The number of a node's latest heartbeats by which its clock is judged: servers that hang may delay some for a long time, and then deliver all together. */
+/** Clock skew is estimated from this many heartbeats, because a stalled NATS server may deliver many of them late, in a burst. */
 const skewHeartbeats = 30
 const skewHeartbeatsMin = 5
-/** A clock that is this far from all others is the wrong one. */
+/** A node's clock counts as wrong if it is this far from all others. */
 const clockOffMs = 10_000
 
 /** The message that a node sends to the others once per second. */
@@ -18,17 +20,17 @@ export type Heartbeat = Readonly<{
   number: number
   /** Hash of the configuration in use: only nodes with the same one share work. */
   configuration: string
-  /** Scrape jobs whose targets this node does not know, or not all of them, because service discovery does not answer it. */
+  /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
   unseen?: readonly string[]
-  /** Shards of which this node takes itself for the leader. Older versions do not say. */
+  /** The shards that this node believes it leads. Older versions omit the field. */
   firsts?: readonly number[]
-  /** Revision of this node's table. Older versions do not say. */
+  /** Revision of this node's table. Older versions omit the field. */
   revision?: number
-  /** For how long the node has been shutting down, and has done none of its work. */
+  /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
   idleMs?: number
   wallMs: number
 }>
-/** `sinceMs`: the first of the heartbeats that have come without a gap. */
+/** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
 type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number; skewsMs: readonly number[] }
 
 export class Liveness {
@@ -36,11 +38,11 @@ export class Liveness {
   readonly #own: number
   readonly #startMs: number
   readonly #heard = new Map<number, Heard>()
-  /** By shard: when another node last took itself for the leader. */
+  /** For each shard, when another node last claimed to be its leader. */
   readonly #claimedMs: number[] = []
   /** Since when this node has been partitioned; null: it is not. */
   #partitionedMs: number | null = null
-  /** Silence before this moment says nothing: this node was not listening. */
+  /** When this node started or last reconnected. Heartbeats that it missed before then do not count against their senders. */
   #listeningMs: number
   /** By how much the wall clock is ahead of the monotonic one. */
   #leadMs: number
@@ -55,7 +57,7 @@ export class Liveness {
   hear(heartbeat: Heartbeat): void {
     const nowMs = this.#clock.monotonicMs()
     const leadMs = this.#clock.nowMs() - nowMs
-    // this node's clock was set, so the differences to other clocks are no longer right
+    // This node's wall clock has jumped, so the skews measured so far are obsolete.
     if (Math.abs(leadMs - this.#leadMs) > clockOffMs) for (const heard of this.#heard.values()) heard.skewsMs = []
     this.#leadMs = leadMs
     if (heartbeat.number === this.#own && this.isPartitioned) {
@@ -77,7 +79,7 @@ export class Liveness {
     return true
   }
 
-  /** How long this node has been listening without a gap. */
+  /** For how long this node has been receiving its own heartbeats; 0 while it is partitioned. */
   get hearingMs(): number {
     return this.isPartitioned ? 0 : this.#clock.monotonicMs() - this.#listeningMs
   }
@@ -89,7 +91,7 @@ export class Liveness {
     return heard === undefined || nowMs - heard.atMs > partitionedMs ? 0 : nowMs - heard.sinceMs
   }
 
-  /** The time since this node last heard another one take itself for the leader of a shard. */
+  /** The time since another node last claimed to be the leader of a shard. */
   unclaimedMs(shard: number): number {
     return this.#clock.monotonicMs() - (this.#claimedMs[shard] ?? -Infinity)
   }
@@ -102,19 +104,19 @@ export class Liveness {
     return this.#heard.get(node)?.heartbeat.unseen ?? []
   }
 
-  /** The shards of which a node last took itself for the leader; undefined if it has not been heard since this node listens. */
+  /** The shards that a node last claimed to lead; undefined if no heartbeat of it has arrived since this node started or reconnected. */
   ledShardsOf(node: number): readonly number[] | undefined {
     const heard = this.#heard.get(node)
     return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.heartbeat.firsts ?? [])
   }
 
-  /** How far a node's wall clock is from this one's, by the quickest of its latest heartbeats; 0 while there are few. */
+  /** How far a node's wall clock is ahead of this one's, judged by its least delayed recent heartbeat; 0 until enough have arrived. */
   skewMs(node: number): number {
     const skewsMs = this.#heard.get(node)?.skewsMs ?? []
     return skewsMs.length < skewHeartbeatsMin ? 0 : largest(skewsMs)
   }
 
-  /** Whether this node's wall clock is wrong: at least two other nodes have contact, and agree on another time. */
+  /** Whether this node's wall clock is wrong: all other live nodes, at least two, agree on a different time. */
   get isClockOff(): boolean {
     const others = [...this.#heard.keys()].filter((node) => node !== this.#own && this.sinceHeartbeatMs(node) <= unresponsiveMs)
     const skewsMs = others.map((node) => this.skewMs(node))
@@ -128,12 +130,12 @@ export class Liveness {
     return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.skewMs(node)
   }
 
-  /** For how long a node has shown no sign of work: it is unresponsive, or shuts down. */
+  /** For how long a node has not been working, because it is unresponsive or shutting down. */
   idleMs(node: number): number {
     return node === this.#own ? 0 : this.sinceHeartbeatMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
   }
 
-  /** Milliseconds a node has been unresponsive while this one listened. */
+  /** The time since a node's last heartbeat. It stops growing while this node is partitioned, and restarts at 0 on reconnection. */
   sinceHeartbeatMs(node: number): number {
     if (node === this.#own) return 0
     const untilMs = this.isPartitioned ? this.#partitionedMs! : this.#clock.monotonicMs()

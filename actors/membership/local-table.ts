@@ -1,5 +1,5 @@
-// This node's copy of the newest table it knows, stored on disk so that the node can start and answer queries while the servers are unavailable. Changes go through the
-// servers; if several nodes change the table at the same time, each change is applied to the result of the previous one.
+// Holds the newest version of the hive's table that this node knows, and saves it to disk so that the node can start and answer queries
+// while NATS is unavailable. Changes are written to NATS by compare-and-set; a node that loses a race retries on the newer table.
 //
 //   ‹data›/promhive/table.json   {check, table}
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -16,25 +16,25 @@ export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock:
 
 const fileShape = object({ check: count, table: text })
 const retryMs = 500
-/** Members read the table every few seconds (lost-table.ts): a longer time without a response is an outage. */
+/** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
-/** How far a restored table's revision is ahead, so that members that still change the old table never reach it. */
+/** Added to the revision of a restored table, so that members that still change the old table never catch up with it. */
 export const revisionsAhead = 1_000_000
 
 export class LocalTable {
   readonly #deps: LocalTableDependencies
   readonly #handlers = new Set<(table: ClusterTable) => void>()
   #table: ClusterTable | null
-  /** The servers' version number of the newest value read from them; 0: they had none. */
+  /** The version of the value last seen in NATS, which the next compare-and-set expects; 0 if there was no value. */
   #version = 0
-  /** The table in that value; undefined if it cannot be read, or the servers have not answered since this start. */
+  /** The table in that value: null if there was none, undefined if it is unreadable or NATS has not responded yet. */
   #served: ClusterTable | null | undefined
   /** The value that was decoded last. */
   #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
-  /** Only a member keeps the table: a directory that was refused by one hive may join another. */
+  /** Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still join another. */
   #isKept: boolean
-  /** When the servers last answered a read, and when they first did so after their last outage. */
+  /** When NATS last responded to a read, and when it first did so after its last outage. */
   #answeredMs: number
   #backMs = -Infinity
 
@@ -46,7 +46,7 @@ export class LocalTable {
     this.#table = isMember ? readFile(deps) : null
   }
 
-  /** Keeps the table on disk from now on, because this node is in it. */
+  /** Saves the table to disk now and after every change. Called once this node is a member. */
   keep(): void {
     this.#isKept = true
     this.#save()
@@ -58,8 +58,8 @@ export class LocalTable {
   }
 
   /**
-   * Whether the servers have no table, although this node knows one. A table that has been restored elsewhere since counts as none: if a node that was left
-   * behind with it wrote the restored one there, two tables would be changed side by side.
+   * Whether NATS has no table although this node knows one. A table from before a restore on other servers counts as missing, too:
+   * overwriting it with the restored one would leave two tables that change independently.
    */
   get isMissing(): boolean {
     const [own, served] = [this.#table, this.#served]
@@ -67,7 +67,7 @@ export class LocalTable {
     return served === null || (served.hive === own.hive && own.revision - served.revision > revisionsAhead / 2)
   }
 
-  /** For how long the servers have answered since their last outage; 0 during one. */
+  /** For how long NATS has been responding since its last outage; 0 during an outage. */
   get answeringMs(): number {
     const nowMs = this.#deps.clock.monotonicMs()
     return nowMs - this.#answeredMs > outageMs ? 0 : nowMs - this.#backMs
@@ -87,21 +87,24 @@ export class LocalTable {
     this.#unwatch = null
   }
 
-  /** The servers' current table; null if they have none, or one that was replaced. Throws UNAVAILABLE, and DECODE if a newer program wrote it. */
+  /** Reads the table from NATS; null if it is missing. Throws UNAVAILABLE, or what `decodeTable` throws for an unreadable table. */
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#deps.table.read()
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#answeredMs > outageMs) this.#backMs = nowMs
     this.#answeredMs = nowMs
     this.#version = value?.version ?? 0
-    // a table that cannot be read is not missing
+    // If decoding throws, the table must count as unknown rather than missing.
     this.#served = undefined
     this.#served = value === null ? null : this.#decode(value.value)
     if (this.#served !== null) this.#adopt(this.#served)
     return this.isMissing ? null : this.#served
   }
 
-  /** Writes the first table, or the stored one if the servers have lost theirs. Returns false if another node was faster. Throws UNAVAILABLE if the outcome is unknown. */
+  /**
+   * Writes the first table of a hive, or restores one that NATS has lost. Returns false if another node was faster. Throws UNAVAILABLE if
+   * the outcome is unknown.
+   */
   async found(table: ClusterTable): Promise<boolean> {
     const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
@@ -111,7 +114,7 @@ export class LocalTable {
     return true
   }
 
-  /** Takes over a table that another node knows, if it is newer. */
+  /** Adopts a table received from another node, if it is newer. */
   learn(table: ClusterTable): void {
     this.#adopt(table)
   }
@@ -126,7 +129,7 @@ export class LocalTable {
     for (;;) {
       try {
         if (this.#served === undefined) await this.refresh()
-        // only lost-table.ts gives the servers a table again, after it has made sure that the hive is not on others
+        // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS servers.
         if (this.isMissing) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: the servers have lost it')
         const known = this.#table ?? (await this.refresh())
         if (known === null) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
@@ -142,7 +145,7 @@ export class LocalTable {
         }
         await this.refresh()
       } catch (thrown) {
-        // also if the outcome is unknown: `step` then sees whether its change was made
+        // Retrying is safe even if the write may have succeeded: `step` sees in the newest table whether its change was made.
         if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
         await clock.sleep(retryMs)
         await this.refresh().catch(() => {})
@@ -164,7 +167,7 @@ export class LocalTable {
     }
   }
 
-  /** Members read the table every few seconds, and it has rarely changed. */
+  /** Caches the last result, because the table is read every few seconds and rarely changes. */
   #decode(bytes: Uint8Array): ClusterTable {
     if (this.#decoded === null || Buffer.compare(this.#decoded.bytes, bytes) !== 0) this.#decoded = { bytes, table: decodeTable(bytes) }
     return this.#decoded.table

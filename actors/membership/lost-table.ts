@@ -1,5 +1,6 @@
-// Handles NATS servers without the table of the hive: either they have lost their data, or the hive uses other servers. A member with a connection to them
-// has no contact, and the hive continues without it. If no member is left on other servers, one here writes its stored table to these servers.
+// Restores the hive's table when this node's NATS servers do not have it. Either they have lost their data, or the hive has moved to other
+// servers, so the node counts as partitioned and queries the other members by HTTP. If none of them is connected to servers with the table,
+// it writes its own saved table to NATS.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -7,24 +8,25 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
 
 /**
- * Asks all other members, and gives this node the newest table that one of them has. `hearing`: the number of members on servers with the table. `unresponsive`: the members that
- * do not answer. `groups`: for each member without the table, the members with which it has contact.
+ * Queries all other members by HTTP, and adopts the newest table among theirs. `hearing` counts the members that are connected to NATS
+ * servers with the table. `unresponsive` lists those that did not respond. `groups` has, for each member whose servers lack the table, the
+ * members whose heartbeats it receives.
  */
 export type FindOthers = () => Promise<
   Readonly<{ hearing: number; unresponsive: readonly number[]; groups: readonly (readonly number[])[] }>
 >
 
-/** How often, in heartbeats, the table is requested from the servers while there is no problem. */
+/** While NATS has the table, it is read once per this many heartbeats. */
 const pollEvery = 3
-/** How long to wait for members that do not answer. */
+/** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
 const unresponsiveMsMax = 15_000
 const heardMsMax = 5_000
 
 export class LostTable {
-  /** Null until this node can ask. */
+  /** Null until this node can send requests to the others. */
   others: FindOthers | null = null
   readonly #own: number
-  /** The members that sent heartbeats over these servers, with the time of the last one. */
+  /** The time of each member's last heartbeat that arrived while the table was missing. */
   readonly #heard = new Map<number, number>()
   readonly #localTable: LocalTable
   readonly #clock: Clock
@@ -32,7 +34,7 @@ export class LostTable {
   #heartbeats = 0
   #isPolling = false
   #hasWarned = false
-  /** When the hive was last known to be on other servers, or may have been. */
+  /** The last time at which the table was found, or the hive seemed to be on other servers. */
   #elsewhereMs: number
 
   constructor(own: number, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
@@ -59,7 +61,7 @@ export class LostTable {
     try {
       await this.#poll()
     } catch (thrown) {
-      // servers that do not answer are asked again with the next heartbeat
+      // If NATS did not respond, a later poll tries again.
       if (!(thrown instanceof PromhiveError)) throw thrown
     } finally {
       this.#isPolling = false
@@ -73,7 +75,7 @@ export class LostTable {
     if (found !== null) {
       this.#elsewhereMs = this.#clock.monotonicMs()
       this.#hasWarned = false
-      // the servers have lost the latest changes: this node writes its newer table
+      // NATS has lost the latest changes. An empty change writes this node's newer table back.
       if (found.hive === own.hive && found.revision < own.revision) await localTable.change(() => ({}), 0)
       return
     }
@@ -83,7 +85,7 @@ export class LostTable {
     const { hearing, unresponsive, groups } = await this.others()
     const nowMs = this.#clock.monotonicMs()
     const { here } = this
-    // of several groups of members on servers without a table, the largest restores it
+    // If the members are spread over several NATS clusters without a table, only the largest group restores it.
     const isElsewhere = hearing > 0 || groups.some((group) => !group.includes(this.#own) && isBefore(group, here))
     if (isElsewhere) this.#elsewhereMs = nowMs
     if (isElsewhere || !here.includes(this.#own) || (unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax)) return

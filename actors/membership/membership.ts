@@ -1,28 +1,32 @@
-// The interface between a node's membership in the hive and its other parts.
+// The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
+// this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { FindOthers } from './lost-table.ts'
 
-/** Which targets and rule groups are this node's. Those with the same key belong to the same node, whichever node discovers them. */
+/** Says which targets and rule groups this node is responsible for. Their keys are hashed into slots, and each slot has one owner. */
 export interface WorkShare {
   /** The slot a target or a rule group falls into. */
   slotOf(key: string): number
-  /** Whether the work of a slot is currently this node's. @param job of a target: if the slot's node can't discover the job, another one scrapes the target. */
+  /** Whether this node owns a slot now. @param job of a target: if the owner's discovery fails for it, another node scrapes instead. */
   isOwn(slot: number, job?: string): boolean
-  /** The wall time since which no node has done the work of a slot that is new on this one; Infinity, the default, if there was no interruption. */
+  /** For a slot that this node has just taken over, the wall time since which its work was not done; Infinity if there was no gap. */
   missedFromMs?(slot: number): number
-  /** Whether a slot is moving between nodes: another node may do the same work at the same time, and the log keeps the samples that arrive first. */
+  /** Whether a slot is changing owner. Two nodes may then do the same work, and the samples that reach the log first are kept. */
   isMoving?(slot: number): boolean
   /** Calls the handler when this node gets or loses slots. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
 }
 
-/** The shard leader: the first living node with an in-sync replica, which acknowledges records to their writers, and answers queries. 0 if no node has an in-sync replica. */
+/**
+ * The shard leader, which acknowledges records and answers queries: the first live node with an in-sync replica. If all such nodes are
+ * down, returns the first of them; 0 if there is none.
+ */
 export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const ready = membership.table.rows[shard]?.ready ?? []
   return ready.find((node) => node === membership.number || membership.isAlive(node)) ?? ready[0] ?? 0
 }
 
-/** The node that acknowledges records to their writers: the first living one with an in-sync replica, or else with a partial one. */
+/** The node that acknowledges a shard's records to their writers: its leader, or a live partial replica if the leader is down. */
 export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
   const isThere = (node: number): boolean => node === membership.number || membership.isAlive(node)
   const leader = leaderOf(membership, shard)
@@ -33,45 +37,45 @@ export interface Membership {
   /** This node's number in the hive. */
   readonly number: number
   readonly table: ClusterTable
-  /** Grows with each new table. */
+  /** The table's revision, which grows with each change. */
   readonly version: number
   readonly work: WorkShare
-  /** Whether this node receives no heartbeats over the servers, not even its own. */
+  /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
-  /** Whether an earlier member knows that this node has joined (admission.ts). */
+  /** Whether an established member knows that this node has joined, so that it may accept writes (admission.ts). */
   readonly isAdmitted: boolean
-  /** For how long this node has had contact to the hive without interruption. */
+  /** For how long this node has been receiving its own heartbeats through NATS without interruption. */
   readonly hearingMs: number
-  /** For how long this node has heard all nodes without a gap. Where it has missed heartbeats, others have probably missed its own. */
+  /** For how long heartbeats of all nodes have arrived without a gap. If this node missed some, others probably missed its own. */
   readonly steadyMs: number
-  /** Another node has given this one its table. */
+  /** Adopts a table received from another node, if it is newer. */
   learn(table: ClusterTable): void
-  /** Sets the function that returns the amount of work in each slot, for the node that plans. */
+  /** Sets the function that returns the amount of work in each slot, which the planner uses to balance the nodes. */
   weighBy?(weights: () => readonly number[]): void
-  /** Sets the function that names the jobs of which this node does not know all targets. */
+  /** Sets the function that lists the scrape jobs for which this node's service discovery is failing. */
   unseenBy?(jobs: () => readonly string[]): void
-  /** Called when this node ends its scrapes and rules for good, so that others need not wait until the whole shutdown is over. */
+  /** Announces that this node has stopped scraping and evaluating rules, so that others take over before its shutdown is complete. */
   endWork?(): void
-  /** False once a node has been unresponsive for some seconds. While this node itself is partitioned, the responses stay as they were. */
+  /** False once a node has been unresponsive for some seconds. The result is frozen while this node receives no heartbeats at all. */
   isAlive(node: number): boolean
-  /** For how many ms a node has been unresponsive. */
+  /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: number): number
-  /** Whether another living node may still take itself for the leader of a shard, and answer queries without checking the end of the log. */
+  /** Whether another live node may still believe that it leads a shard, and so answer queries without checking the end of the log. */
   isClaimed(shard: number): boolean
-  /** The time since this node last heard such a claim. */
+  /** The time since another node's heartbeat last claimed leadership of a shard. */
   unclaimedMs(shard: number): number
-  /** Calls the handler after the table has changed, or a node has stopped or resumed sending heartbeats. Returns a function that unsubscribes. */
+  /** Calls the handler when the table changes, or a node stops or resumes its heartbeats. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
-  /** Called when this node's replica of a shard has caught up with the log, and can answer queries. Resolves when the table contains this, or no longer contains this node. */
+  /** Marks this node's replica as in-sync once it has caught up with the log. Does nothing if the node is no longer a learner. */
   promote(shard: number): Promise<void>
   /** Changes a shard's logs in the table (cluster/placement/later-logs.ts). @param step returns null if no change is necessary. */
   changeLogs?(shard: number, step: (row: TableRow) => TableRow | null): Promise<void>
-  /** The members with which this node has contact over servers without the table of the hive; undefined if the servers have it. */
+  /** While NATS lacks the hive's table, the members whose heartbeats still arrive through it; otherwise undefined. */
   readonly here?: readonly number[] | undefined
-  /** Sets the function by which this node finds out whether the hive is on other servers. */
+  /** Sets the function that queries the other members by HTTP while this node is partitioned. */
   findOthersBy?(others: FindOthers): void
-  /** Called when this node's replica of a shard lacks records that the log no longer contains, so that it must be replaced. Resolves when the table contains this. */
+  /** Marks this node as a learner again, because its replica lacks records that the log no longer has and must be rebuilt. */
   demote(shard: number): Promise<void>
-  /** Called when a node with an in-sync replica of the shard answers again, so that this one drops its partial replica. */
+  /** Removes this node's partial replica from the table, once an in-sync replica of the shard responds again. */
   dropPartial(shard: number): Promise<void>
 }

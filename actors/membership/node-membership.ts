@@ -1,5 +1,6 @@
-// A node's membership in the hive: it sends a heartbeat every second, and receives those of the others. The living node with the lowest number
-// also plans: it assigns shards and work when nodes join, leave or fail. Two planners are harmless, because only one of them can replace a version of the table.
+// Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
+// heartbeats which shards it leads and which work it owns. The live member with the lowest number is also the planner: it reassigns shards
+// and work when nodes join, leave or fail. Two planners at once are harmless, because the table changes by compare-and-set.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
@@ -18,17 +19,17 @@ import { OwnWork } from './work-share.ts'
 
 const heartbeatSubject = 'hive.beat'
 const heartbeatEveryMs = 1_000
-/** How often the planner calculates the distribution of work while the nodes do not change. */
+/** How often the planner checks the balance of work while neither the table nor the set of live nodes changes. */
 const levelEveryMs = 30_000
-/** A node that fails may lose its samples of this time, because they wait to be written together. */
+/** A node that crashes may lose the samples of its last moments, because writes are batched. */
 const unwrittenMs = 3_000
 const changeDeadlineMs = 30_000
-/** How long the planner listens for heartbeats after an outage of the servers. */
+/** After a NATS outage, the planner waits this long for heartbeats before it judges other nodes. */
 const listenMs = 2 * heartbeatEveryMs
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
 const admissionPollMs = 20
-/** Clocks that are further apart are reported: samples of different nodes would not fit together. */
+/** A larger clock skew is logged, because the timestamps of different nodes would not line up. */
 const skewMaxMs = 1_000
 
 export class NodeMembership implements Membership {
@@ -44,7 +45,7 @@ export class NodeMembership implements Membership {
   readonly #unresponsive = new Set<number>()
   #weights: () => readonly number[] = () => []
   #unseen: () => readonly string[] = () => []
-  /** The result of `#there` when the work was last shared out. */
+  /** The result of `#there` when this node last recomputed its share of the work. */
   #alive = ''
   /** The shards of which this node is the leader. */
   #ledShards: readonly number[] = []
@@ -55,7 +56,7 @@ export class NodeMembership implements Membership {
   readonly #reachedBy: () => ReachedBy
   #isPublishingAddress = false
   #planning = false
-  /** The state in which nothing had to be planned: the planner does not examine the same state every second. */
+  /** The last state that needed no change, remembered so that the planner does not recompute it every second. */
   #settled: Readonly<{ table: ClusterTable; there: string; untilMs: number }> | null = null
   readonly #lost: LostTable
   readonly #unreached: UnreachedNodes
@@ -108,7 +109,7 @@ export class NodeMembership implements Membership {
     return this.#admission.isAdmitted
   }
 
-  /** Whether the servers do not answer about logs. A server that has lost the others does not, but still passes on messages of the nodes connected to it. */
+  /** Whether JetStream is not responding. A NATS server without quorum still relays core messages, such as heartbeats. */
   isLogUnresponsive: () => boolean = () => false
 
   /** Whether this node may lack samples that other nodes write. */
@@ -160,7 +161,7 @@ export class NodeMembership implements Membership {
     return () => void this.#handlers.delete(handler)
   }
 
-  /** The configuration in use, as a hash. Nodes share work with those that have the same. */
+  /** Sets the hash of the configuration in use. Only nodes with the same hash share work. */
   configure(hash: string): void {
     if (hash === this.#configuration) return
     if (this.#configuration === '') this.work.begin()
@@ -181,12 +182,12 @@ export class NodeMembership implements Membership {
     this.#endedMs ??= this.#deps.clock.monotonicMs()
   }
 
-  /** Hash of the configuration under which a node shares work; '' if it does not, undefined if no heartbeat has arrived yet. */
+  /** The configuration hash under which a node shares work; '' if it does not share any, undefined before its first heartbeat. */
   configurationOf(node: number): string | undefined {
     return node === this.number ? this.#shared : this.#liveness.configurationOf(node)
   }
 
-  /** By node: its part of the hive's targets and rule groups, as far as this node knows their sizes. */
+  /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
   workShares(): ReadonlyMap<number, number> {
     return workShares(this.table, this.#weights())
   }
@@ -221,18 +222,18 @@ export class NodeMembership implements Membership {
     await this.#setState(node, 'draining')
   }
 
-  /** Gives this node's shards and work to others. Resolves when it has left the hive, or is the last node there. */
+  /** Hands this node's shards and work over to others. Resolves when it has left the hive, or is the last member. */
   async leave(): Promise<void> {
     const { clock } = this.#deps
     const isLast = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
     while (nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
-      // servers that are down are asked again
+      // If NATS is unavailable, the next iteration tries again.
       await this.drain(this.number).catch(() => {})
       await clock.sleep(heartbeatEveryMs)
     }
   }
 
-  /** Takes a drained node back. */
+  /** Makes a draining or drained node a member again. */
   async restore(node: number): Promise<void> {
     await this.#setState(node, 'member')
   }
@@ -297,15 +298,15 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * Hash of the configuration by which this node shares work; '' while its clock is wrong: its samples and alerts would have wrong times, so others take over
-   * its work.
+   * The configuration hash under which this node shares work. It is '' while the node's clock is wrong, so that others take over: its
+   * samples and alerts would have wrong timestamps.
    */
   get #shared(): string {
     return this.#liveness.isClockOff ? '' : this.#configuration
   }
 
   #hear(heartbeat: Heartbeat): void {
-    // these servers have no table of the hive, so heartbeats received here say nothing about members on other servers
+    // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for liveness.
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
     this.#liveness.hear(heartbeat)
     this.#admission.hear(heartbeat, this.table)
@@ -321,12 +322,12 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Calls the handlers when nodes were added or removed, or use another configuration. */
+  /** Recomputes leadership and work, and calls the handlers, if anything that `#there` describes has changed. */
   #checkForChanges(): void {
     if (this.#there() !== this.#alive) this.#changed()
   }
 
-  /** All living nodes, whether they work, their configurations and undiscovered jobs, as a text to compare. */
+  /** Describes the live nodes as a string that is easy to compare: whether each works, its configuration and its failing jobs. */
   #there(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
@@ -359,7 +360,7 @@ export class NodeMembership implements Membership {
         const idleMs = node === 0 ? 0 : this.#liveness.idleMs(node)
         if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
         const nowMs = this.#deps.clock.nowMs()
-        // the unresponsive node may have ended while this one was suspended and received nothing
+        // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.
         const lastSignMs = this.#liveness.lastSignMs(node)
         return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
       },
@@ -368,7 +369,7 @@ export class NodeMembership implements Membership {
     for (const handler of this.#handlers) handler()
   }
 
-  /** A shard's new leader acknowledges nothing until this one has given up leadership, so it is notified before the next heartbeat is due. */
+  /** Sends a heartbeat at once when this node loses leadership of a shard, because the new leader acknowledges nothing until then. */
   #announceLeadership(): void {
     const before = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
@@ -392,7 +393,7 @@ export class NodeMembership implements Membership {
     this.work.discovered(unseen)
   }
 
-  /** Logs which nodes have stopped or resumed sending heartbeats. A node without contact can't know this. */
+  /** Logs which nodes have stopped or resumed sending heartbeats. A partitioned node cannot know this. */
   #logUnresponsive(): void {
     if (this.isPartitioned) return
     for (const { number, name, state } of this.table.nodes) {
@@ -408,7 +409,7 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Notifies the others of a new address or certificate: until then they cannot ask this node. */
+  /** Writes a changed address or certificate to the table. Until then, other nodes cannot reach this one by HTTP. */
   async #publishAddress(): Promise<void> {
     if (this.#isPublishingAddress) return
     const { address, certificate } = this.#reachedBy()
@@ -418,12 +419,15 @@ export class NodeMembership implements Membership {
         : null
     if (change(this.table) === null) return
     this.#isPublishingAddress = true
-    // servers that are down are asked again with the next heartbeat
+    // If NATS is unavailable, the next heartbeat tries again.
     await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
     this.#isPublishingAddress = false
   }
 
-  /** A node that was partitioned together with its server has heard its own heartbeats, and takes all others for lost until their heartbeats arrive. */
+  /**
+   * Planning pauses after a NATS outage: a node that was isolated together with its NATS server kept receiving its own heartbeats, and
+   * considers all others lost until theirs arrive again.
+   */
   get #mayPlan(): boolean {
     return !this.isPartitioned && this.isAdmitted && this.#localTable.answeringMs >= listenMs
   }

@@ -1,6 +1,7 @@
-// Without NATS there are no heartbeats, and a node that dies would leave its targets and rule groups to nobody. So nodes without contact ask each other by HTTP.
-// They take over the work of a node that does not answer, if none of them has contact and they are at least half of the hive. That node may be alive behind a
-// split, and do the work as well; this does less harm than alerts that nobody evaluates.
+// Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left to nobody.
+// Partitioned nodes poll each other by HTTP. They take over the work of a node that does not respond, provided that none of them is
+// connected to NATS and that they are at least half of the hive. That node may be alive behind a network partition and do the work too,
+// which does less harm than alerting rules that nobody evaluates.
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { unresponsiveMs } from './liveness.ts'
@@ -8,11 +9,11 @@ import type { FindOthers } from './lost-table.ts'
 import type { Membership } from './membership.ts'
 
 export class UnreachedNodes {
-  /** Null until this node can ask. */
+  /** Null until this node can send requests to the others. */
   others: FindOthers | null = null
   readonly #clock: Clock
   readonly #logger: Logger
-  /** By node: the start of the first request in a row that it has not answered. */
+  /** For each node, when the first of its consecutive failed requests was sent. */
   readonly #failingSinceMs = new Map<number, number>()
   readonly #down = new Set<number>()
   #isPolling = false
@@ -22,7 +23,7 @@ export class UnreachedNodes {
     this.#logger = logger
   }
 
-  /** Whether others do the work of a node. When the servers are back, this holds until a heartbeat of the node arrives. */
+  /** Whether a node was found dead, so that others do its work. After the outage, this holds until its next heartbeat arrives. */
   has(node: number): boolean {
     return this.#down.has(node)
   }

@@ -1,14 +1,15 @@
-// Determines this node's slots of work: those that the table assigns to it, and some of nodes that are down or use another configuration: exactly one other node
-// replaces the node of each slot. A slot that moves to another node is kept for a short time: a target scraped twice does no harm, one not scraped leaves a gap.
+// Computes which work slots (hash buckets of targets and rule groups) this node owns. It owns those that the table assigns to it, and
+// stands in for some slots of nodes that are down or use another configuration; all nodes choose the same stand-in by a hash. A slot that
+// moves away is kept for a moment longer, because a duplicate scrape does no harm, while a missed one leaves a gap.
 import type { Clock } from '../../src/ports/clock.ts'
 import { slotOf, standIn } from '../../cluster/placement/plan-work.ts'
 import type { WorkShare } from './membership.ts'
 
-/** How long it may take until another node knows of a change. */
+/** How long a slot is kept after it has moved away: the time that its new owner may need to learn of the change. */
 const keepMs = 2_000
-/** How long after a move the previous node's samples may still be written, or missed evaluations be made up for. */
+/** For this long after a move, the previous owner's samples may still arrive, or missed evaluations may be repeated. */
 const movingMs = 10_000
-/** How long a node that has just begun may take to find its targets: when a slot leaves it in that time, missed work is made up for. */
+/** A slot counts as new for this long, because its targets may take a while to be discovered. Work missed meanwhile is made up for. */
 const beginMs = 60_000
 
 export class OwnWork implements WorkShare {
@@ -17,14 +18,14 @@ export class OwnWork implements WorkShare {
   readonly #handlers = new Set<() => void>()
   #slots: readonly number[] = []
   #own = new Set<number>()
-  /** Slots on their way to others, and until when they are kept. */
+  /** Slots that have moved to other nodes, with the time until which this node keeps working on them. */
   readonly #leaving = new Map<number, number>()
   /** For each slot, when this node got it, by the monotonic and the wall clock. */
   readonly #came = new Map<number, Readonly<{ atMs: number; wallMs: number }>>()
-  /** For each slot of an unresponsive node, since when that node has been unresponsive. Cleared when the work has begun. */
+  /** For each slot just taken over from an unresponsive node, the wall time since which its work was not done. Cleared after `keepMs`. */
   readonly #missed = new Map<number, number>()
   #sharing: readonly number[] = []
-  /** By job that some nodes cannot discover: the other nodes, which share its targets. */
+  /** For each job that some nodes fail to discover, the nodes whose discovery works. They share the job's targets. */
   #seeing: ReadonlyMap<string, readonly number[]> = new Map()
   /** The previous value of `#seeing`, which also applies until other nodes know of the change. */
   #seeingBefore: Readonly<{ nodes: ReadonlyMap<string, readonly number[]>; untilMs: number }> = { nodes: new Map(), untilMs: -Infinity }
@@ -45,7 +46,7 @@ export class OwnWork implements WorkShare {
     return this.#isOwnBy(slot, this.#seeing.get(job)) || (this.#clock.monotonicMs() < untilMs && this.#isOwnBy(slot, nodes.get(job)))
   }
 
-  /** @param seeing the only nodes that count; undefined: all. */
+  /** @param seeing the nodes whose discovery works for the job; undefined if the job needs no special treatment. */
   #isOwnBy(slot: number, seeing: readonly number[] | undefined): boolean {
     if (seeing === undefined) return this.#own.has(slot) || this.#leaving.has(slot)
     const node = this.#slots[slot]!
@@ -79,7 +80,9 @@ export class OwnWork implements WorkShare {
   }
 
   /**
-   * @param sharing this node and the others that work with the same configuration.
+   * Recomputes the slots that this node owns.
+   * @param slots the node that the table assigns to each slot.
+   * @param sharing the working nodes that have the same configuration as this one.
    * @param unresponsiveFromMs the wall time since which a node has been unresponsive; Infinity if it is not.
    */
   update(slots: readonly number[], sharing: readonly number[], unresponsiveFromMs: (node: number) => number = () => Infinity): void {
@@ -109,7 +112,7 @@ export class OwnWork implements WorkShare {
     if (this.#missed.size > 0) this.#clock.after(keepMs, () => this.#missed.clear())
   }
 
-  /** @param unseen for jobs that not every node can discover: the nodes that cannot. */
+  /** Reassigns the targets of jobs whose discovery fails on some nodes. @param unseen those nodes, for each such job. */
   discovered(unseen: ReadonlyMap<string, ReadonlySet<number>>): void {
     const seeing = new Map<string, readonly number[]>()
     for (const [job, nodes] of unseen) {

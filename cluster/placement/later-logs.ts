@@ -1,17 +1,21 @@
-// Changes the row of a shard when a new log replaces one that the servers have lost. The row also contains the permanently lost records: those that
-// a replica had applied, if no such replica remains.
+// Pure functions over a shard's row in the table, for when NATS has lost the shard's log. A new log then continues from one replica, its
+// base, and the row's entry for that log records what the base lacks:
+//
+//   gone    records that were applied once, but that no available replica has
+//   owed    nodes that may have further samples, and have yet to write them to the new log
+//   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer records
 import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 
-/** Adds a log that begins after the last record in the replica of `node`, which is then the only in-sync replica. Null if another log has already replaced `lost`. */
+/** Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if `lost` was already replaced. */
 export function withNewLog(row: TableRow, node: number, lost: number, next: LaterLog): TableRow | null {
   if (logOf(row) !== lost) return null
   const others = [...row.ready, ...row.learning].filter((other) => other !== node)
-  // a partial replica follows the lost log: its samples are written to the new one, and it is dropped
+  // A partial replica belongs to the lost log, so it is dropped. Its node writes its samples to the new log.
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
 }
 
-/** The replica that the newest log began with is lost or down: the log now begins with the replica of `node`, which has fewer records. */
+/** Bases the newest log on the shorter replica of `node`, because the original base is lost or down. Null if the log was replaced. */
 export function withBase(row: TableRow, node: number, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
   const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged } = row.logs!.at(-1)!
@@ -28,13 +32,13 @@ export function withBase(row: TableRow, node: number, { first, base, gone, owed 
   }
 }
 
-/** The records of the log `log` that a node's replica has and the other replicas lack: those after `from`, up to `to`. Null if its replica began like theirs. */
+/** The records that only a node's diverged replica has: those of `log` after `from`, up to `to`. Null if it has not diverged. */
 export function divergenceOf({ logs = [] }: TableRow, node: number): Readonly<{ log: number; from: number; to: number }> | null {
   const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
   return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
 }
 
-/** Number of records up to an offset, over all logs. Records of a log after the offset at which the next one took over do not count. */
+/** Counts the records up to an offset, across all logs. A log's records after the base of the next log do not count. */
 function recordsUntil(row: TableRow, offset: number): number {
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   let records = 0
@@ -49,18 +53,18 @@ function recordsUntil(row: TableRow, offset: number): number {
 }
 
 export type NewLogBehind = Readonly<{
-  /** Last record of the replica that the new log begins with. */
+  /** Offset of the last record in the replica that the new log continues. */
   offset: number
   /** Time of the newest sample in that replica; -Infinity: it has none. */
   newestMs: number
-  /** Offsets of the last records that replicas had applied, as far as living nodes know. */
+  /** The last offsets that replicas are known to have applied, according to the live nodes. */
   applied: readonly number[]
   /** Whether the replica was read from a snapshot, and lacks later records that its node had applied. */
   isTorn: boolean
   nowMs: number
 }>
 
-/** What is gone when a log begins after the best replica that is left; undefined: nothing, as far as is known. */
+/** The records that are lost if a new log continues from the given replica; undefined if no loss is known. */
 export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind): GoneRecords | undefined {
   const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
   if (records === 0 && !isTorn) return undefined
@@ -68,7 +72,7 @@ export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, n
   return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
 }
 
-/** Called when a replica of a lost log is available again: its records up to `offset` are no longer lost. Null if they were not. */
+/** Reduces the recorded loss when a replica of a lost log returns with records up to `offset`. Null if that changes nothing. */
 export function withReturned(
   row: TableRow,
   log: number,
@@ -84,7 +88,7 @@ export function withReturned(
   return { ...row, logs: logs.with(at, { ...next, gone }) }
 }
 
-/** Notes that a node has no further samples that are missing in the logs of a shard. Null if none were expected from it. */
+/** Records that a node has written all samples that it owed to the shard's log. Null if it owed none. */
 export function withBrought(row: TableRow, node: number): TableRow | null {
   if (!owes(row, node)) return null
   const without = <T extends Readonly<{ nodes: readonly number[] }>>(list: T | undefined): T | undefined => {
@@ -99,7 +103,10 @@ export function owes({ logs = [] }: TableRow, node: number): boolean {
   return logs.some(({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true)
 }
 
-/** Samples of a shard from before this time may still be on their way from a replica of a lost log; -Infinity: none are. Nobody waits for unresponsive nodes that have left. */
+/**
+ * The time before which a shard may still receive samples from replicas of a lost log; -Infinity if none are owed. Ignores nodes that are
+ * both removed and down.
+ */
 export function owedUntilMs(
   hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: number): boolean }>,
   shard: number,
@@ -120,7 +127,7 @@ function sumOf(all: readonly GoneRecords[]): GoneRecords {
   }
 }
 
-/** What is gone in the whole hive; null: nothing. */
+/** Sums up the lost records of all shards; null if there are none. */
 export function goneOf({ rows }: Pick<ClusterTable, 'rows'>): (GoneRecords & Readonly<{ shards: number }>) | null {
   const byShard = rows
     .map(({ logs = [] }) => logs.flatMap(({ gone }) => (gone === undefined ? [] : [gone])))

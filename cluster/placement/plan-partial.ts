@@ -1,12 +1,13 @@
-// Plans partial replicas of shards without an in-sync replica on a live node. Such a shard's log still grows, so a live node creates a replica from the log alone, with new
-// samples and some minutes of older ones. When nodes with in-sync replicas return, they catch up from the same log, and the partial replica is dropped.
+// Plans partial replicas for shards whose in-sync replicas are all down. Such a shard's log still grows, so a live node builds a replica
+// from the log alone, which has the new samples and some minutes of older ones. When an in-sync replica returns, it catches up from the
+// same log, and the partial one is dropped.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 
 /**
+ * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
- * @param isThere false for nodes that have been unresponsive for longer. If all in-sync replicas are on such nodes and these are being drained, they will not return:
- * then the partial replica is the only one left, and is considered in-sync.
- * @returns the rows; the same array if there is nothing to do.
+ * @param isThere false for nodes that have been unresponsive for much longer. If all in-sync replicas are on such nodes and these are being
+ * drained, they will not return, and the partial replica is promoted to in-sync.
  */
 export function planPartial(
   table: ClusterTable,
@@ -26,13 +27,14 @@ export function planPartial(
     const { ready, partial = [] } = row
     const kept = partial.filter(isHost)
     if (ready.length === 0) return row
-    // A node itself drops its partial replica when a node with an in-sync one answers. An unresponsive node may have records that the servers have lost since.
+    // A node drops its partial replica itself, once an in-sync replica responds. An unresponsive node stays listed, because it may have
+    // records that NATS has lost since.
     const named = partial.filter((node) => remaining.has(node))
     if (ready.some(isAlive)) return named.length === partial.length ? row : withPartial(row, named)
     if (kept.length > 0 && !ready.some((node) => members.has(node) || isThere(node)))
       return { ...withPartial(row, []), ready: kept, learning: [] }
     if (kept.length > 0 || hosts.length === 0) return kept.length === partial.length ? row : withPartial(row, kept)
-    // a learner may keep its replica of a lost log, and then has no place for a partial one
+    // Learners are avoided: one may still hold its replica of a lost log, and cannot hold a partial replica as well.
     const free = hosts.filter((node) => !row.learning.includes(node))
     const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) => (held.get(node)! < held.get(least)! ? node : least))
     held.set(emptiest, held.get(emptiest)! + 1)

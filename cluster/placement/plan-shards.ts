@@ -1,8 +1,9 @@
-// Plans which nodes have replicas of which shards, one step at a time. A step only adds learners, or removes replicas that are no longer needed;
-// a learner itself reports when its replica is ready. So a row never loses its last in-sync replica, and several planners at the same time do no harm.
+// Plans which nodes hold the replicas of each shard, one step at a time. A step adds learners (nodes that are building a replica), removes
+// surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
+// and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then balancing replicas and leaders.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 
-/** Replicas that a node makes at the same time. */
+/** The maximum number of replicas that one node builds at the same time. */
 const learningMax = 2
 
 /**
@@ -47,7 +48,7 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
     const inSync = row.ready.filter(isHost)
     if (inSync.length + row.learning.length < replicas) {
-      // if all nodes with an in-sync replica are down, there is no source for a replica, and waiting learners would only block others
+      // If all in-sync replicas are down, a learner has no source to copy from, and would only count against `learningMax`.
       const node = row.ready.some(isThere) ? placeFor(row, hosts) : undefined
       if (node !== undefined) row = learn(row, node)
     } else if (inSync.length >= replicas && row.ready.length > replicas) {
@@ -67,7 +68,7 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
   return moved === table.rows ? balanceLeaders(table.rows, hosts) : moved
 }
 
-/** If two replicas are in the same zone, because there was no other one when they were created, adds a replica in another zone. A later step removes one of the two. */
+/** Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the two. */
 function partZones(
   rows: readonly TableRow[],
   hosts: readonly number[],
@@ -93,7 +94,7 @@ function balanceLeaders(rows: readonly TableRow[], hosts: readonly number[]): re
   const count = (node: number): number => ledShards.get(node) ?? 0
   for (const { ready } of rows) ledShards.set(ready[0]!, count(ready[0]!) + 1)
   const shared = rows.slice()
-  // each turn makes the shares more even, so this ends
+  // Each swap makes the counts more even, so the loop terminates.
   for (let turned = true; turned;) {
     turned = false
     for (const [shard, row] of shared.entries()) {
@@ -110,13 +111,16 @@ function balanceLeaders(rows: readonly TableRow[], hosts: readonly number[]): re
   return shared.some((row, shard) => row !== rows[shard]) ? shared : rows
 }
 
-/** The replica to remove if there are too many: one whose zone has another, then the one on the node with the most shards. */
+/** Chooses the surplus replica to remove: preferably one that shares its zone, then the one on the node with the most shards. */
 function mostDispensable(ready: readonly number[], zones: ReadonlyMap<number, string>, shards: ReadonlyMap<number, number>): number {
   const inZone = (node: number): number => ready.filter((other) => zones.get(other) === zones.get(node)).length
   return ready.toSorted((a, b) => inZone(b) - inZone(a) || shards.get(b)! - shards.get(a)! || b - a)[0]!
 }
 
-/** Moves shards from the fullest nodes to the emptiest, a few at a time, until their numbers differ by at most one. Only if all shards have their replicas. */
+/**
+ * Moves a few replicas from the fullest nodes to the emptiest, until their counts differ by at most one. A move only adds a learner; a
+ * later step removes the surplus replica.
+ */
 function levelOut(
   rows: readonly TableRow[],
   hosts: readonly number[],

@@ -1,10 +1,10 @@
-// Plans which node scrapes and evaluates what: targets and rule groups fall into slots by hash, and each slot belongs to one node. The slots are in the
-// table, so that nodes agree on them even while their service discovery finds different targets.
+// Plans which node scrapes each target and evaluates each rule group. Both are hashed into a fixed number of slots, and the table assigns
+// each slot to one node. So nodes agree on the owners even while their service discovery finds different targets.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 
 /** Slots of work in a new hive: enough to share work evenly among 64 nodes. */
 export const workSlots = 1024
-/** Share of the average that a node may have more or less before slots move. */
+/** Slots move only when a node's load differs from the average by more than this fraction. */
 const unevenMax = 0.05
 
 /** FNV-1a, 32 bits, over UTF-16 code units: which slot a key falls into. */
@@ -14,7 +14,10 @@ export function slotOf(key: string, slots: number): number {
   return (hash >>> 0) % slots
 }
 
-/** The node that takes over a slot whose own node is down. All nodes that see the same ones alive choose the same one. 0 = there is none. */
+/**
+ * Chooses the node that takes over a slot whose owner is down, by rendezvous hashing: all nodes that pass the same candidates get the same
+ * result. Returns 0 if there is no candidate.
+ */
 export function standIn(slot: number, nodes: readonly number[]): number {
   let best = 0
   let highest = -1
@@ -27,17 +30,17 @@ export function standIn(slot: number, nodes: readonly number[]): number {
   return best
 }
 
-/** Murmur3's last steps: every bit of the number changes half of the result's. */
+/** Murmur3's finalizer: flipping any input bit flips about half of the output bits. */
 function mixed(number: number): number {
   let hash = Math.imul(number ^ (number >>> 16), 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** Weight of every slot besides its work, so that slots without work are shared evenly, too. */
+/** A small weight added to every slot, so that empty slots are spread evenly, too. */
 const littleOf = ({ work }: ClusterTable, known: number): number => (known > 0 ? known / work.length / 100 : 1)
 
-/** Which part of all work each node has, from 0 to 1. */
+/** Each node's fraction of the total work, from 0 to 1. */
 export function workShares(table: ClusterTable, weights: readonly number[]): ReadonlyMap<number, number> {
   const known = weights.reduce((sum, weight) => sum + weight, 0)
   const little = littleOf(table, known)
@@ -48,10 +51,10 @@ export function workShares(table: ClusterTable, weights: readonly number[]): Rea
 }
 
 /**
- * Moves slots of absent nodes to others, and balances the load. Slots move only if necessary.
+ * Reassigns the slots of nodes that are down or draining, and balances the load. Slots move only if necessary.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
- * @param weights how much work each slot has. Every slot counts a little more, so that those without any spread too.
- * @returns the slots' nodes; the same array if there is nothing to do.
+ * @param weights how much work each slot has.
+ * @returns the owner of each slot; the same array if there is nothing to do.
  */
 export function planWork(
   table: ClusterTable,
@@ -77,7 +80,7 @@ export function planWork(
   work.forEach((node, slot) => {
     total += weightOf(slot)
     if (!loads.has(node)) changed = true
-    // the node that already replaces an absent one keeps the slot
+    // The node that already stands in for an absent owner gets the slot, so that the work does not move twice.
     give(slot, loads.has(node) ? node : standIn(slot, nodes))
   })
   const mean = total / nodes.length
@@ -86,7 +89,7 @@ export function planWork(
     const [least, most] = [byLoad[0]!, byLoad.at(-1)!]
     const gap = loads.get(most)! - loads.get(least)!
     if (moves === 0 && loads.get(most)! - mean <= mean * uneven && mean - loads.get(least)! <= mean * uneven) break
-    // the slot that reduces the difference most without reversing it
+    // Picks the slot whose move brings the two loads closest together.
     const slots = own.get(most)!
     // if all slots have the same weight, any slot is suitable
     let best = known === 0 && little < gap && slots.length > 0 ? 0 : -1
