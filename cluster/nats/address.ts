@@ -1,4 +1,5 @@
-// `nats://user:password@host:4222,nats://other:4222`, as users type it, becomes addresses without secrets, and the credentials that were in them.
+// Parses NATS addresses as users type them, such as `nats://user:password@host:4222,nats://other:4222`. Credentials are returned
+// separately, so that the addresses can be logged.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { Secret } from '../../src/base/secret.ts'
 import { parseHttpUrl } from '../../src/ports/http-url.ts'
@@ -15,17 +16,17 @@ export function parseNatsAddresses(text: string): NatsAddresses {
   for (const part of parts) {
     if (part === '') continue
     const full = /^[a-z]+:\/\//i.test(part) ? part : `nats://${part}`
-    // What stands before the last @ may be secret, and is never repeated.
+    // Anything before the last @ may be a secret, so error messages omit it.
     const shown = full.replace(/\/\/.*@/, '//')
     const bad = (why: string): PromhiveError => new PromhiveError('CONFIG_INVALID', `cannot use the NATS address ${shown}: ${why}`)
-    // Only with a scheme that it knows does URL read a port and check a host.
+    // URL only validates the host and port for schemes that it knows, so the address is parsed as http.
     const url = parseHttpUrl(full.replace(/^[a-z]+:/i, 'http:'))
     if (url === null) throw bad('it must look like nats://host:4222')
     const scheme = full.slice(0, full.indexOf(':')).toLowerCase()
     if (scheme !== 'nats' && scheme !== 'tls') throw bad('only nats:// and tls:// are supported')
     if ((url.pathname !== '/' && url.pathname !== '') || url.search !== '') throw bad('nothing may follow the port')
     tls ||= scheme === 'tls'
-    // `http` drops port 80.
+    // Parsing as http drops an explicit port 80, which must not turn into the default 4222.
     servers.push(`${url.hostname}:${url.port !== '' ? url.port : /:80\/?$/.test(full) ? '80' : '4222'}`)
     if (url.username !== '') {
       const user = decodeURIComponent(url.username)

@@ -1,10 +1,11 @@
-// The Bus, based on subjects of NATS (names.ts), with messages packed by msgpackr.
+// Implements the Bus on core NATS subjects (names.ts), with messages encoded as msgpack. A request names a reply subject of its own, and
+// the requester sticks to the first responder that replies. Control messages ("orders") provide flow control and cancellation:
 //
-//   requester ── request: bus.<subject>, answers to reply.<requester>.<one|many>.<number> ──▶ responders
-//         ◀── answer, end or fail, with the responder's address ──
-//         ── to the first responder that answered: number of responses read, or cancellation ──▶
+//   requester ── request on bus.<subject> ─────────────────────────────────────────────▶ all subscribers
+//             ◀─ responses, then end or failure, on reply.<requester>.<one|many>.<n> ─── responder
+//             ── order: the number of responses read, or 0 to cancel ──────────────────▶ responder
 //
-// A responder that answers too late is then told to stop. If the requester cancels before any response has arrived, it notifies all nodes.
+// Responders that reply later are cancelled. If the requester cancels before any response has arrived, the order goes to all nodes.
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -17,7 +18,7 @@ import { Responder, type Reply } from './responder.ts'
 
 const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: true })
 
-/** `responder` null: all responders that work on the request. */
+/** Acknowledges `taken` responses to the request `question`, or cancels it if `taken` is 0. A null `responder` addresses all. */
 type Order = Readonly<{ question: string; responder: string | null; taken: number }>
 type PendingRequest = { readonly target: ReplyTarget; readonly single: boolean; responder: string | null; unacked: number }
 
@@ -55,7 +56,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     if (response.kind === 'answer') {
       one.target.send({ body: response.body })
       if (one.single) return
-      // Regularly sends the number of responses read to the responder, but only while the reader has room.
+      // Acknowledges responses in batches, and only while the reader has room, so that a slow reader slows the responder down.
       void one.target.room().then(() => {
         if (++one.unacked < windowMessages / 4 || !pending.has(requestId)) return
         order(requestId, response.from, one.unacked)
@@ -74,7 +75,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     const one: PendingRequest = { target, single, responder: null, unacked: 0 }
     pending.set(requestId, one)
     target.onUnwanted(() => {
-      // A responder that has answered a request knows that it is done.
+      // After the only response to a single request, the responder has finished and needs no cancellation.
       if (pending.delete(requestId) && !(single && one.responder !== null)) order(requestId, one.responder, 0)
     })
     try {
@@ -92,7 +93,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   })
   link.onTurn((connected) => {
     if (connected) return
-    // Answers that were on their way are lost.
+    // Responses that were in transit are lost, so no pending request can complete.
     for (const { target } of pending.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
     pending.clear()
     responding.leaveAll()
@@ -136,10 +137,10 @@ function messaging(link: NatsLink) {
         subject,
         bytes: bytes.length,
       })
-    // Without a connection the message would arrive late or never, and no sender relies on it.
+    // Without a connection the message is dropped: it would arrive late or never, and no sender relies on delivery.
     if (link.connected) link.connection!.publish(subject, bytes, reply === undefined ? {} : { reply })
   }
-  /** Null if the message can't be decoded, because another program sent it. */
+  /** Returns null if the message cannot be decoded, for example because another program sent it. */
   const unpack = <T>(message: Msg): { value: T } | null => {
     try {
       return { value: codec.unpack(message.data) as T }
@@ -151,10 +152,10 @@ function messaging(link: NatsLink) {
   return { publish, unpack }
 }
 
-/** The requests that this node is responding to. */
+/** The responding side of the bus: runs handlers for incoming messages, and applies requesters' orders to their responders. */
 function respondingSide(link: NatsLink, names: HiveNames, node: string) {
   const { publish, unpack } = messaging(link)
-  /** By request, then by responder. */
+  /** The active responders, by request id and then by responder id. */
   const answering = new Map<string, Map<string, Responder>>()
   let responders = 0
 
@@ -194,7 +195,7 @@ function respondingSide(link: NatsLink, names: HiveNames, node: string) {
       handler({ body: body.value }, reply)
     } catch (thrown) {
       if (reply.wanted) return reply.fail(thrown)
-      // No asker waits for this error: it becomes an uncaught error, and not one of the connection.
+      // No requester waits for this error. It is rethrown outside the NATS callback, so that it does not break the connection.
       queueMicrotask(() => {
         throw thrown
       })

@@ -1,4 +1,5 @@
-// Credentials of a node. Files are read at every connection, so that a renewed one needs no restart; if a file cannot be read, its last contents are used.
+// Turns a node's NATS credentials into an authenticator for the client. Files are reread for every connection, so that renewed credentials
+// need no restart; if a file cannot be read, its last contents are used.
 import { readFileSync } from 'node:fs'
 import { credsAuthenticator, nkeyAuthenticator, tokenAuthenticator, usernamePasswordAuthenticator } from '@nats-io/transport-node'
 import type { Authenticator } from '@nats-io/transport-node'
@@ -60,7 +61,7 @@ function rereadable(path: string, what: string, pattern: RegExp): () => string {
     try {
       last = read()
     } catch {
-      // It is being replaced, or is gone: the server will say whether the old one still counts.
+      // The file is being replaced or is gone. The server decides whether the previous contents are still valid.
     }
     return last
   }

@@ -1,10 +1,11 @@
-// Delivers the records of one shard in order, from an offset on, until cancelled. Records are requested in portions. One portion is always open, so that new
-// records arrive immediately. If a message is missing, the servers are unresponsive or the connection was lost, a new consumer continues from the last record.
+// Delivers the records of one shard's stream in order, from a given offset until cancelled. It pulls batches ("portions") from a temporary
+// JetStream consumer, and keeps one pull request open so that new records arrive immediately. After a gap in the offsets, a timeout or a
+// reconnection, it continues with a new consumer.
 //
-//   look ──▶ create a consumer ──▶ request a portion ◀──▶ records …      gap, silence, reconnection: poll again
-//     └─ the next record no longer exists ──▶ failed
+//   read the stream's offsets ──▶ create a consumer ──▶ request a batch ◀──▶ records …
+//      └─ the next record no longer exists ──▶ failed
 //
-// Each later consumer begins with the last delivered record again: if the stream has another record with this offset, the servers have lost some.
+// A new consumer starts by reading the last delivered record again. If that offset now holds another record, NATS has lost data.
 import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream'
 import { createInbox, type Msg, type Subscription } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -20,7 +21,7 @@ export type FeedOptions = Readonly<{
   stream: string
   from: number
   inbox: string
-  /** Returns the current first and last offset of the stream; `end` is -1 if the stream is lost. Throws if no server answers. */
+  /** Returns the stream's current first and last offset; `end` is -1 if the stream is lost. Throws if NATS does not respond. */
   fetchEnds: () => Promise<{ first: number; end: number }>
   /** Offset of the newest record that is known to be stored. */
   end: () => number
@@ -32,29 +33,29 @@ export type FeedOptions = Readonly<{
 
 const heartbeatMs = 2000
 const unresponsiveMsMax = 5000
-/** If a stored record does not arrive within this time, the consumer is replaced, because its server may have failed. The time doubles with each attempt. */
+/** A stored record that is this late suggests a failed server, so the consumer is replaced. The time doubles with each attempt. */
 const missingMsMin = 1500
 const missingMsMost = 20_000
 const pollEveryMs = 1000
-/** After this time, the rest of a portion is requested again. */
+/** A pull request expires after this time, and a new one is sent. */
 const portionMs = 30_000
 const portionRecords = 256
-/** Bytes of a portion beyond the largest message. */
+/** A batch's byte limit is the size of the largest message plus this margin. */
 const portionSpareBytes = 64 << 10
 const retryMs = [50, 100, 200, 400, 800, 1600] as const
 
-/** What one consumer is doing. */
+/** The state of one JetStream consumer. */
 type Round = {
   subscription: Subscription
   consumer: string
-  /** The number of records that the open portion may still deliver. */
+  /** The number of records that the open pull request may still deliver. */
   left: number
   /** Records that the stream has beyond those delivered. */
   behind: number
   heardMs: number
   /** How long a stored record has been missing. */
   missingMs: number
-  /** Ends the turn of this feed among those that catch up. */
+  /** Releases this feed's permit in `link.catchingUp`, if it holds one. */
   release: () => void
   timer: Timer | null
 }
@@ -62,7 +63,7 @@ type Round = {
 export class Feed {
   readonly #options: FeedOptions
   #next: number
-  /** The last record delivered, by the time it was stored at. */
+  /** The last record delivered. Its storage time tells it from another record with the same offset. */
   #before: { offset: number; storedAt: string } | null = null
   #round: Round | null = null
   /** Grows with every `#begin`, so that steps of an earlier one notice that they are outdated. */
@@ -75,7 +76,7 @@ export class Feed {
     this.#options = options
     this.#next = options.from
     this.#untell = options.link.onTurn(() => this.#begin())
-    // Never within the call.
+    // The callbacks must not run before the constructor has returned.
     queueMicrotask(() => this.#begin())
   }
 
@@ -135,7 +136,7 @@ export class Feed {
     }
   }
 
-  /** Logs why a stream cannot be read: a refusal as an error, but silence only for debugging, because streams do not answer while they choose a leader. */
+  /** Logs why a stream cannot be read. A timeout is only logged at debug level, because it is normal during a leader election. */
   #logFailure(thrown: unknown): void {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
@@ -177,16 +178,16 @@ export class Feed {
 
   #listen(round: Round): void {
     const { clock } = this.#options.link.options
-    // all feeds look at the same moment
+    // The timers of all feeds are aligned, so that they wake the process only once.
     const inMs = untilMark(clock, pollEveryMs)
     const dueMs = clock.monotonicMs() + inMs
     const next = this.#next
     round.timer = clock.after(inMs, () => {
       const nowMs = clock.monotonicMs()
-      // The thread was busy: messages that arrived in the meantime are read after this.
+      // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's fault.
       const isLate = nowMs - dueMs > pollEveryMs
       if (isLate) round.heardMs = nowMs
-      // a server that has not caught up with the others sends heartbeats but no records: a new consumer may be at another server
+      // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on another server.
       const isMissing = round.left > 0 && this.#next === next && this.#options.end() >= next
       round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : pollEveryMs) : 0
       const isUnresponsive = nowMs - round.heardMs >= unresponsiveMsMax
@@ -196,7 +197,7 @@ export class Feed {
     })
   }
 
-  /** Opens a portion. */
+  /** Sends the next pull request, once the reader has room. */
   async #request(round: Round): Promise<void> {
     const { link, room, stream } = this.#options
     round.release()
@@ -222,7 +223,7 @@ export class Feed {
     })
   }
 
-  /** Handles a status message of the servers about the open portion. */
+  /** Handles a JetStream status message about the open pull request. */
   #onStatus(round: Round, code: number, description: string): void {
     if (code === 100) return // a heartbeat
     const { link } = this.#options
@@ -232,7 +233,7 @@ export class Feed {
       return void this.#request(round)
     }
     if (code === 408 || (code === 409 && /max ?bytes|batch completed/i.test(description))) return void this.#request(round)
-    // The consumer is gone, or moves.
+    // Any other status means that the consumer was deleted or is moving to another server.
     const { clock } = link.options
     round.left = 0
     round.timer?.cancel()
@@ -243,13 +244,13 @@ export class Feed {
     const { offset, storedAt, pending } = deliveryOf(message.reply ?? '')
     round.left--
     round.behind = pending
-    // the rest of the portion may take a long time, which must not delay other feeds that are behind
+    // This feed has caught up. The rest of its batch may take long, and must not block other feeds that are behind.
     if (pending === 0) round.release()
     const before = this.#before
     if (before !== null && offset === before.offset) {
       if (storedAt !== before.storedAt) return this.#fail({ kind: 'regressed', last: offset - 1 })
     } else if (offset !== this.#next)
-      // A record is missing: the next poll finds out whether it is gone for good.
+      // A record was skipped. Starting over finds out whether the stream still has it.
       return this.#begin()
     else {
       const record = decodeRecord(offset, message.data)
@@ -260,7 +261,7 @@ export class Feed {
       try {
         this.#options.handler(record)
       } catch (thrown) {
-        // A reader's bug ends that reader, and shows as the uncaught error it is. Others use the connection, too.
+        // A bug in the handler ends only this feed. It is rethrown outside the NATS callback, because others share the connection.
         this.cancel()
         queueMicrotask(() => {
           throw thrown

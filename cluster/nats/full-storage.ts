@@ -1,4 +1,5 @@
-// Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core NATS message, which needs no storage.
+// Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core NATS message, which
+// needs no storage.
 import type { NatsConnection } from '@nats-io/transport-node'
 import type { Clock } from '../../src/ports/clock.ts'
 import { isFull } from './problem.ts'
@@ -31,7 +32,7 @@ export class FullStorage {
     connection.subscribe(this.#subject, { callback: (error, message) => void (error === null && this.#record(message.string())) })
   }
 
-  /** Takes JetStream's description of any rejected request. */
+  /** Call this with JetStream's description of any rejected request. Reasons other than lack of storage are ignored. */
   noteRejection(description: string): void {
     if (!isFull(description)) return
     this.#record(description)

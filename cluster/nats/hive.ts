@@ -1,4 +1,4 @@
-// Opens the NATS connection of a node, with the ports that use it.
+// The entry point of this folder: connects a node to NATS, and builds the ports of cluster/ports.ts on that one connection.
 import type { NatsOptions } from './options.ts'
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import { DiscardPolicy } from '@nats-io/jetstream'
@@ -23,8 +23,8 @@ export interface NatsHive {
 }
 
 /**
- * @param process a name that is different for every connected process, even after a restart of the same node: letters and digits.
- * @throws PromhiveError UNAVAILABLE (except if `patient`) or CONFIG_INVALID, with instructions in the message.
+ * @param process letters and digits that identify this process; they must differ even after a restart of the same node.
+ * @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the message.
  */
 export async function openNatsHive(options: NatsOptions, process: string): Promise<NatsHive> {
   const names = hiveNames(options.hive)

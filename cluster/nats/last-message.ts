@@ -1,4 +1,5 @@
-// Stores a value as the last message of a subject. A writer names the message that it expects to be the last one; JetStream rejects the write if another one is.
+// Implements a value with compare-and-set as the last message of a JetStream subject. The message's sequence number is its version: a
+// writer sends the number that it expects to be the last, and JetStream rejects the write if there is a different one.
 import { headers } from '@nats-io/transport-node'
 import type { StreamConfig } from '@nats-io/jetstream'
 import type { PromhiveError } from '../../src/base/errors.ts'
@@ -9,7 +10,7 @@ import { errorCodeOf, unavailable, type Streams } from './streams.ts'
 
 const noMessage = 10037
 const streamNotFound = 10059
-/** The limit if an account requires one: enough for some hundred versions of the largest table, or for the positions of all shards. */
+/** The stream's size limit if the account requires one: enough for hundreds of table versions, or the positions of all shards. */
 const bytesWhereRequired = 16 << 20
 const wrongLastSequence = new Set([10071, 10164])
 
@@ -19,7 +20,7 @@ export type LastMessageOptions = Readonly<{
   stream: string
   subject: string
   config: Partial<StreamConfig> & { subjects: string[] }
-  /** The stream has other subjects, whose messages do not count. */
+  /** Whether the stream holds other subjects too, so that the version must be compared per subject. */
   isBesideOthers: boolean
 }>
 

@@ -1,4 +1,5 @@
-// A node's connection to NATS, which reconnects automatically. `connected` is the current state, and `onTurn` reports changes.
+// A node's connection to NATS, shared by the bus, the log and the table. It checks that the server is suitable, reconnects automatically,
+// and retries JetStream requests during leader elections. `connected` is the current state, and `onTurn` reports changes.
 import { Positions } from '../../src/base/places.ts'
 import type { NatsOptions } from './options.ts'
 import {
@@ -21,30 +22,30 @@ import { connectToNats } from './transport.ts'
 
 /** Oldest supported version of the server: it has direct reads, and consumers with names. Debian 12 has 2.9.10. */
 const versionMin = [2, 9] as const
-/** How long a stream may take to answer. */
+/** How long to wait for a stream to acknowledge a message. */
 const responseMs = 2000
-/** How long one request about streams waits, and how long it is repeated. */
+/** The timeout of one JetStream API request, and for how long such a request is retried. */
 const requestMs = 700
 const silenceMsMax = 4000
 const firstTryMs = 5000
 const retryMs = 1000
 const reconnectFailuresMax = 20
 
-/** What a stream says to a message: its offset, or why it was not taken. */
+/** JetStream's response to a published message: its offset, or why it was rejected. */
 export type StoreResponse = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
 
 export class NatsLink {
   readonly options: NatsOptions
-  /** Null until the first connection; from then on the same one, connected or not. */
+  /** Null until the first connection succeeds. The same object is then kept across reconnections. */
   connection: NatsConnection | null = null
   #manager: JetStreamManager | null = null
   connected = false
   #closed = false
   /** Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages. */
   readonly catchingUp = new Positions(8)
-  /** The number of records that a feed may request at a time. Servers may have a limit (max_request_batch), which is known when it is exceeded. */
+  /** The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by exceeding it. */
   portionRecordsMax = Infinity
-  /** Streams that the servers do not let this node read, and why. */
+  /** The streams that NATS refuses to let this node read, with the reasons. */
   readonly unread = new Map<string, string>()
   readonly fullStorage: FullStorage
   /** The reasons that were logged since the connection was lost. */
@@ -57,7 +58,7 @@ export class NatsLink {
     this.fullStorage = new FullStorage(hiveNames(options.hive).fullSubject, options.clock)
   }
 
-  /** @throws PromhiveError UNAVAILABLE (not where `patient`) or CONFIG_INVALID, with what to do in the message. */
+  /** @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the message. */
   static async open(options: NatsOptions): Promise<NatsLink> {
     const link = new NatsLink(options)
     try {
@@ -70,13 +71,13 @@ export class NatsLink {
     return link
   }
 
-  /** Sends requests about streams, each once. @throws PromhiveError UNAVAILABLE without a connection. */
+  /** The JetStream API, without retries. @throws PromhiveError UNAVAILABLE without a connection. */
   get manager(): JetStreamManager {
     if (this.#manager === null || !this.connected) throw new PromhiveError('UNAVAILABLE', 'there is no connection to NATS')
     return this.#manager
   }
 
-  /** Sends a request about streams. Repeats it for a while if there is no response, because a stream does not answer while its leader is being chosen. */
+  /** Sends a JetStream API request, and retries it for a while if there is no response, as happens during a leader election. */
   async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
@@ -95,12 +96,12 @@ export class NatsLink {
     return this.connection?.info?.max_payload ?? 1 << 20
   }
 
-  /** The address this node has for the server; null without a connection. */
+  /** This node's IP address as the NATS server sees it; null if it is not known. */
   get clientAddress(): string | null {
     return this.connection?.info?.client_ip ?? null
   }
 
-  /** Whether several servers share the streams. */
+  /** Whether the NATS server is part of a cluster. */
   get clustered(): boolean {
     return this.connection?.info?.cluster !== undefined
   }
@@ -112,8 +113,8 @@ export class NatsLink {
   }
 
   /**
-   * Stores a message in a stream. If no server accepts it, because the stream's leader is being chosen or not yet known everywhere, this is repeated for a
-   * while. Throws if the outcome is unknown. Returns null if no server accepted the message.
+   * Publishes a message to a stream and returns JetStream's response. While no server listens for the subject, as during a leader election,
+   * it retries for a while and then returns null: the message was not stored. Throws if the outcome is unknown.
    */
   async store(subject: string, message: Uint8Array, headers?: MsgHdrs): Promise<StoreResponse | null> {
     const { clock } = this.options
@@ -131,7 +132,7 @@ export class NatsLink {
     return null
   }
 
-  /** Calls back when there is a connection, immediately if there is one already. The connection and its subscriptions survive interruptions. */
+  /** Calls back once the first connection exists, at once if it already does. Subscriptions on it survive reconnections. */
   whenConnected(task: (connection: NatsConnection) => void): void {
     if (this.connection !== null) return task(this.connection)
     const untell = this.onTurn(() => {
@@ -155,7 +156,7 @@ export class NatsLink {
       name: options.name,
       inboxPrefix: hiveNames(options.hive).inbox,
       timeout: firstTryMs,
-      // A link that is dead without a word is found in 15 s.
+      // These pings detect a connection that died without being closed within 15 s.
       pingInterval: 5000,
       maxPingOut: 2,
       maxReconnectAttempts: -1,
@@ -223,7 +224,7 @@ export class NatsLink {
     this.options.logger.warn({ why }, 'Cannot reconnect to NATS')
   }
 
-  /** Logs what NATS refuses, from the first request on: a user who may not receive responses would otherwise only see requests time out. */
+  /** Logs errors that the server reports. Without this, a user who lacks permission to receive responses would only see timeouts. */
   async #watchRefusals(connection: NatsConnection): Promise<void> {
     for await (const status of connection.status()) {
       // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
@@ -240,7 +241,7 @@ export class NatsLink {
   }
 }
 
-/** Whether an error only means that no server has answered, so that the request may be repeated. */
+/** Whether an error only means that no server has responded, so that the request may be retried. */
 export function isSilence(thrown: unknown): boolean {
   if (thrown instanceof TimeoutError) return true
   if (thrown instanceof JetStreamApiError) return thrown.status === 503
@@ -249,7 +250,7 @@ export function isSilence(thrown: unknown): boolean {
 }
 
 function tlsFiles({ ca, cert, key }: NonNullable<NatsOptions['tls']>): NonNullable<ConnectionOptions['tls']> {
-  // passed to Node's TLS, although the client's type lacks this option: all certificates in the file are trusted, as in Go
+  // The client's type lacks this option, but passes it to Node's TLS. It trusts every certificate in the file, as Go does.
   const trust: object = { allowPartialTrustChain: true }
   return {
     ...(ca === undefined ? {} : { caFile: ca, ...trust }),
@@ -271,7 +272,7 @@ async function checked(connection: NatsConnection, { servers }: NatsOptions): Pr
   } catch (thrown) {
     const why = messageOf(thrown)
     if (/not enabled for account/.test(why)) throw refuse('JetStream is not enabled for this account')
-    // While a cluster chooses its leader, it does not answer either; then the server's own information shows whether it has JetStream.
+    // A cluster also fails this request during a leader election, so the server's own info decides whether it has JetStream.
     if (jetstream !== true)
       throw refuse('it runs without JetStream; start it with `nats-server -js`, or with a `jetstream` block in its configuration')
   }

@@ -1,4 +1,5 @@
-// The log of a hive: a JetStream stream per shard, which every node writes to and follows. A record is durable when most of its servers have it.
+// Implements the log of a hive (SharedLog) as one JetStream stream per shard. Any node may append to a stream or follow it (feed.ts), and a
+// record's offset is its sequence number there. A record is durable once a majority of the stream's replicas have it.
 import { assert } from '../../src/base/assert.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
@@ -30,7 +31,7 @@ class NatsLog implements SharedLog {
   readonly #counts: NatsCounts
   readonly #streams: Streams
   readonly #ends = new SharedEnds()
-  /** Logs that only `restart` makes. */
+  /** Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again. */
   readonly #expected = new Set<number>()
   readonly #underWay = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
@@ -77,7 +78,7 @@ class NatsLog implements SharedLog {
       return { kind: 'unavailable', why: messageOf(thrown) }
     }
     if (this.#ends.isLost(shard)) {
-      // nothing more is written to this log, unless the servers have found its end again
+      // A log that has lost its newest records takes no appends, until it has passed its previous end again.
       await this.refresh(shard).catch(() => {})
       if (this.#ends.isLost(shard)) return { kind: 'ambiguous', why: 'the log has lost its end' }
     }
@@ -99,7 +100,7 @@ class NatsLog implements SharedLog {
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
   }
 
-  /** Resolves when the stream is there. Writers and readers do not make a lost one again, because the new one would be taken for the old one. */
+  /** Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for the old one. */
   #ensure(shard: number, mayBeMade = !this.#expected.has(shard)): Promise<void> {
     const { streamBytesMax } = this.#link.options
     const config = {

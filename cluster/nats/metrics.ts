@@ -1,4 +1,4 @@
-// Metrics of a node's connection to NATS: whether it is there, how often it was lost, and the outcomes of appends.
+// Metrics of a node's NATS connection: its state, how often it was lost, unreadable streams, and the outcomes of appends.
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import type { AppendOutcome } from '../ports.ts'
 import type { NatsLink } from './link.ts'

@@ -1,17 +1,18 @@
-// Subjects and streams of a hive, on NATS servers that it may share with others:
-//   promhive.<hive>.log.<shard>      records of a shard, kept by the stream promhive-<hive>-log-<shard>
-//   promhive.<hive>.table            the table, kept by the stream promhive-<hive>-table
-//   promhive.<hive>.sent.<shard>     progress of remote write in a shard, kept by the stream promhive-<hive>-sent
-//   promhive.<hive>.sent.alerts      alerts that fire, kept by the same stream
+// The names of a hive's subjects and streams. All contain the hive's name, so that several hives can share NATS servers:
+//   promhive.<hive>.log.<shard>      records of a shard, stored in the stream promhive-<hive>-log-<shard>
+//   promhive.<hive>.table            the table, stored in the stream promhive-<hive>-table
+//   promhive.<hive>.sent.<shard>     progress of remote write in a shard, stored in the stream promhive-<hive>-sent
+//   promhive.<hive>.sent.alerts      firing alerts, stored in the same stream
 //   promhive.<hive>.full             JetStream has rejected a write of a node for lack of storage
 //   promhive.<hive>.bus.<subject>    messages between nodes
-//   promhive.<hive>.reply.…          answers to them      promhive.<hive>.inbox.…  answers of the servers
+//   promhive.<hive>.reply.…          responses of other nodes
+//   promhive.<hive>.inbox.…          responses of NATS itself
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SentName } from '../ports.ts'
 
 export interface HiveNames {
   readonly hive: string
-  /** Starts every subject. */
+  /** The prefix of every subject. */
   readonly root: string
   logSubject(shard: number): string
   logStream(shard: number): string
@@ -28,7 +29,7 @@ export interface HiveNames {
   readonly inbox: string
 }
 
-/** @throws PromhiveError CONFIG_INVALID where NATS would not take the name. */
+/** @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names. */
 export function hiveNames(hive: string): HiveNames {
   if (!/^[A-Za-z0-9_-]{1,64}$/.test(hive))
     throw new PromhiveError(

@@ -15,9 +15,9 @@ export type NatsOptions = Readonly<{
   replicas: number | null
   /** Bytes a shard's stream may hold before appends are `full`. Null: as many as JetStream has room for. */
   streamBytesMax: number | null
-  /** What servers see in their list of connections. */
+  /** The client name that NATS shows in its list of connections. */
   name: string
-  /** Whether to begin without a connection where NATS cannot be reached now. Wrong credentials and unsuitable servers are errors in any case. */
+  /** Whether to start without a connection if NATS is unreachable. Wrong credentials and unsuitable servers are still errors. */
   patient: boolean
   clock: Clock
   logger: Logger

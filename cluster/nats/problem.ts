@@ -1,4 +1,4 @@
-// Describes problems with a connection to NATS, with instructions.
+// Translates errors of the NATS client and of JetStream into messages that tell an operator what to do.
 import type { NatsOptions } from './options.ts'
 import { AuthorizationError, TimeoutError, UserAuthenticationExpiredError } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -48,7 +48,7 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
   return problem('UNAVAILABLE', message === '' || message === 'undefined' ? 'the server closed the connection' : message)
 }
 
-/** Whether a stream refuses a message for want of room: its own, that of the servers' disks, or that of the account. */
+/** Whether JetStream rejected a request for lack of storage: in the stream, on the servers' disks, or in the account. */
 export const isFull = (description: string): boolean =>
   /maximum bytes|maximum messages|insufficient|resource limits exceeded/.test(description)
 
@@ -59,7 +59,7 @@ const accountHints: readonly (readonly [RegExp, string])[] = [
   [/exceeds account limit max stream bytes/, 'choose a smaller --cluster.nats-log-size, or raise disk_max_stream_bytes of the account'],
 ]
 
-/** Why a stream does not take a message, cannot be made or cannot be read, with what to do. */
+/** Adds advice to JetStream's description of a rejected request, if the cause is a known limit. */
 export function refusal(description: string): string {
   const hint = accountHints.find(([pattern]) => pattern.test(description))?.[1]
   if (hint !== undefined) return `${description}: ${hint}`

@@ -1,5 +1,5 @@
-// Answers a request that arrived over NATS. Answers go to the subject that the request names, and contain the responder's address, so that the requester
-// can tell it to continue or to stop.
+// The responding end of one request on the NATS bus (bus.ts). Every response carries the responder's id, so that the requester can
+// acknowledge it or cancel the request. `room` makes the handler wait while too many responses are unacknowledged.
 import { PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { BusMessage } from '../ports.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
@@ -13,7 +13,7 @@ export class Responder implements ReplyTarget {
   wanted = true
   readonly #id: string
   readonly #post: (response: Reply) => void
-  /** A request has one response, and is done with it. */
+  /** Whether the request takes only one response, rather than a stream of them. */
   readonly #single: boolean
   readonly #done: () => void
   #ahead = 0
@@ -66,7 +66,7 @@ export class Responder implements ReplyTarget {
     this.#ahead -= responses
     if (this.#ahead < windowMessages) for (const resolve of this.#rooms.splice(0)) resolve()
   }
-  /** Ends the response, because no more is wanted. */
+  /** Marks the request as finished or cancelled, and wakes everything that waits on it. */
   leave(): void {
     if (!this.wanted) return
     this.wanted = false

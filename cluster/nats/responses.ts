@@ -1,5 +1,5 @@
-// Waits for the responses of streams to messages that they are to store. The library's own requests cost several times as much: each makes an error with a
-// stack, and two timers.
+// Publishes messages to JetStream and matches its acks to them, with one inbox and one timer for all. The client library's own requests
+// cost several times as much, because each creates an error with a stack trace, and two timers.
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -13,7 +13,7 @@ export class StoreResponses {
   readonly #connection: NatsConnection
   readonly #clock: Clock
   readonly #inbox: string
-  /** By the number at the end of the subject that the response goes to. */
+  /** Pending requests, by the number at the end of their reply subject. */
   readonly #waiting = new Map<string, Waiting>()
   #requests = 0
   #isPolling = false
@@ -32,7 +32,7 @@ export class StoreResponses {
     })
   }
 
-  /** Sends a message to a stream. Returns null if no stream currently accepts messages with this subject. @throws PromhiveError UNAVAILABLE if the outcome is unknown */
+  /** Publishes a message. Returns null if no stream listens for the subject. Throws UNAVAILABLE if the outcome is unknown. */
   request(subject: string, message: Uint8Array, timeoutMs: number, headers?: MsgHdrs): Promise<Msg | null> {
     return new Promise((resolve, reject) => {
       const number = String(++this.#requests)

@@ -1,4 +1,4 @@
-// The streams of a hive: made when they are first needed, with as many replicas as the servers allow.
+// Creates a hive's JetStream streams when they are first needed, and applies changed replica counts and size limits to existing ones.
 import {
   DiscardPolicy,
   JetStreamApiError,
@@ -22,7 +22,7 @@ const noPeers = new Set([10005, 10074])
 const bytesRequired = 10113
 
 const makeMsMax = 5000
-/** The share of the account's storage for each shard's log if no size is configured: 16 shards use half of it. */
+/** If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16 shards use half. */
 const logShare = 1 / 32
 const logBytes = 1 << 30
 
@@ -32,7 +32,7 @@ export const errorCodeOf = (thrown: unknown): number => (thrown instanceof JetSt
 
 export class Streams {
   readonly #link: NatsLink
-  /** Streams that were there when this node last looked. */
+  /** Streams that are known to exist or are being created, so that not every append has to check. */
   readonly #there = new Map<string, Promise<void>>()
 
   constructor(link: NatsLink) {
@@ -54,15 +54,15 @@ export class Streams {
     }
   }
 
-  /** Called when the stream may be gone: the next `ensure` looks again. */
+  /** Call this when the stream may be gone, so that the next `ensure` checks again. */
   forget(name: string): void {
     this.#there.delete(name)
   }
 
   /**
-   * Resolves when the stream is there.
-   * @param bytesWhereRequired how much it may hold, in accounts that demand a limit of every stream; default: as much as the log of a shard.
-   * @param mayBeMade false: the stream has been there before, and writers and readers must not make a lost one again.
+   * Resolves when the stream exists, and creates it if necessary.
+   * @param bytesWhereRequired its size limit in accounts that demand one; default: that of a shard's log.
+   * @param mayBeMade false if the stream has existed before: a missing one is then lost, and is not created again.
    * @throws PromhiveError UNAVAILABLE
    */
   ensure(name: string, config: StreamWanted, bytesWhereRequired?: number, mayBeMade = true): Promise<void> {
@@ -76,8 +76,8 @@ export class Streams {
   }
 
   /**
-   * Several nodes may call this at the same time. In a cluster, one server may know the stream before another one does, none answers for it until its leader
-   * is chosen, and the second node that requested it may get no response. Therefore, this checks repeatedly.
+   * Creates the stream if necessary, and polls until it has a leader. One response is not enough in a cluster: servers learn of a new
+   * stream at different times, none responds for it before the election, and of two nodes that create it, one may get no response.
    */
   async #make(name: string, wanted: StreamWanted, bytesWhereRequired: number | undefined, mayBeMade: boolean): Promise<void> {
     const { options, clustered } = this.#link
@@ -141,7 +141,7 @@ export class Streams {
     if (bytesMax === undefined || bytesMax === config.max_bytes) return
     const { logger } = this.#link.options
     const fields = { stream: config.name, bytesMax, before: config.max_bytes }
-    // NATS deletes the oldest records beyond a new limit. The margin is for records that other nodes append meanwhile
+    // NATS deletes the oldest records beyond a new limit. The margin is for records that other nodes append meanwhile.
     const isLower = config.max_bytes <= 0 || bytesMax < config.max_bytes
     if (isLower && state.bytes > bytesMax / 2)
       return logger.warn(fields, 'A stream is too full for its new size limit: the next start tries again')
@@ -153,7 +153,7 @@ export class Streams {
     }
   }
 
-  /** How much a shard's log may hold in an account that demands a limit. The account's room counts every replica of a stream. */
+  /** The size limit of a shard's log in an account that demands one. Every replica of a stream counts against the account's storage. */
   async #logBytes(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
     const { max_storage: room, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits
@@ -162,7 +162,7 @@ export class Streams {
   }
 }
 
-/** Null if no server answered, or none knows the stream. */
+/** Returns null if no server responded, or the stream does not exist. */
 async function orSilence<T>(request: Promise<T>): Promise<T | null> {
   try {
     return await request

@@ -1,5 +1,6 @@
-// The table of a hive: the last message of a stream.
-// (Updates of a key-value bucket by revision look the same, but on a cluster older than 2.9.21 two writers can win.)
+// Stores the hive's table as the last message of a stream. A writer announces its change with a core NATS message, upon which watchers read
+// the table; they also poll, in case they missed it. A key-value bucket is not used, because in clusters older than 2.9.21 two writers of
+// the same revision can both succeed.
 import { DiscardPolicy } from '@nats-io/jetstream'
 import type { Timer } from '../../src/ports/clock.ts'
 import type { Table, TableValue } from '../ports.ts'
@@ -8,7 +9,7 @@ import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 import { Streams } from './streams.ts'
 
-/** How often a node looks for a new table, in case it has missed a writer's notice. */
+/** How often a node polls the table, in case it has missed a writer's announcement. */
 const pollMs = 5000
 /** The number of old versions that are kept, for people who want to see the changes. */
 const versionsKept = 64
@@ -31,7 +32,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const notify = (value: TableValue): void => {
     for (const watcher of watchers) {
       const { delivered, handler } = watcher
-      // Servers that lost the newest value give its version again.
+      // The bytes are compared too, because NATS reuses a version number after it has lost the newest value.
       if (delivered?.version === value.version && Buffer.compare(delivered.value, value.value) === 0) continue
       watcher.delivered = value
       handler({ value: value.value.slice(), version: value.version })

@@ -54,7 +54,7 @@ export async function connectToNats(
     isEstablished = true
     return connection
   } catch (thrown) {
-    // A rejection says more than the last failure, which may be that of a server that is down.
+    // A rejection is more informative than the last failure, which may come from a server that is down.
     const rejection = failures.find((error) => error instanceof AuthorizationError || error instanceof ClientCertificateError)
     throw rejection ?? (isExhausted ? failures.at(-1) : undefined) ?? thrown
   }
@@ -81,7 +81,7 @@ class Transport extends NodeTransport {
       const errors = this.#names.map((name) => checkServerIdentity(name, certificate))
       return errors.includes(undefined) ? undefined : errors[0]
     }
-    // Not set earlier, because the client requires TLS if it has options for it. It passes them on to Node, although its type lacks this one.
+    // Setting this earlier would make the client require TLS. The client's type lacks the option, but it is passed on to Node.
     const identity: object = { checkServerIdentity: verify }
     this.options = { ...this.options, tls: { ...this.options.tls, ...identity } }
     return super.startTLS()
