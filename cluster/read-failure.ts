@@ -1,4 +1,4 @@
-// LogReadFailure as something that can be thrown: every Log adapter throws it from `read`, every reader gets the failure back with `readFailureOf`.
+// Carries a LogReadFailure in an error: Log adapters throw it from `read`, and readers extract the failure with `readFailureOf`.
 import { PromhiveError, type ErrorCode } from '../src/base/errors.ts'
 import type { LogReadFailure } from './ports.ts'
 

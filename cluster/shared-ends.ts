@@ -1,14 +1,15 @@
-// The ends of shared logs as one node knows them. Detects that the servers have lost records, because they assign an offset a second time.
-// Readers that have passed this offset would miss the new record, so its append is `ambiguous` until `restart`.
+// Tracks the first and last offset of each shard's shared log, as far as one node knows them. It also detects that NATS has lost records:
+// an append then gets an offset that was already used. Readers past that offset would miss the new record, so the append counts as
+// `ambiguous` until the log is restarted.
 import type { AppendOutcome } from './ports.ts'
 
 type Known = {
   first: number
-  /** Last offset, from the servers' last response or from a later record. */
+  /** The last offset, from NATS' latest response or from a record seen since. */
   end: number
   /** The highest offset that was ever durable. */
   high: number
-  /** Whether the servers have given an offset a second time. */
+  /** Whether NATS has assigned an offset a second time. */
   isLost: boolean
   /** First offset of the log that the table of the hive names; 0: not known yet. */
   begin: number
@@ -32,16 +33,16 @@ export class SharedEnds {
   heard(shard: number): number {
     return this.#shards.get(shard)?.high ?? 0
   }
-  /** Whether the log is known to have lost its end: readers would miss records that are appended now. */
+  /** Whether the log is known to have lost its newest records, so that readers would miss records appended now. */
   isLost(shard: number): boolean {
     return this.#shards.get(shard)?.isLost === true
   }
-  /** Notes how far a reader has read, maybe before this process began. */
+  /** Records that an offset was once durable, because a reader has reached it, possibly before this process started. */
   expected(shard: number, offset: number): void {
     const known = this.#known(shard)
     known.high = Math.max(known.high, offset)
   }
-  /** Notes where the current log begins. The offsets of the log before it say nothing about it: that one may have begun later, on other servers. */
+  /** Records where the current log begins. If its predecessor began at a higher offset, on other servers, that log's end is forgotten. */
   begins(shard: number, first: number): void {
     const known = this.#known(shard)
     if (known.begin > first) known.high = 0
@@ -53,7 +54,7 @@ export class SharedEnds {
     if (offset > known.end) known.end = offset
     if (offset > known.high) known.high = offset
   }
-  /** @param heard the value of `heard` when the record was sent. */
+  /** Turns an ack into the outcome of its append. @param heard what `heard()` returned when the record was sent. */
   acknowledged(shard: number, offset: number, heard: number): AppendOutcome {
     if (offset <= heard) {
       this.#known(shard).isLost = true

@@ -1,24 +1,25 @@
-// A network between the members of a Bus: delay, loss, duplication, reordering, lost responses and partitions by seed.
-// Each member has its own Bus object for the shared inner one. Messages that a member sends to itself are never affected.
+// Simulates an unreliable network between the members of a Bus. Each member gets a wrapper around one shared inner bus, which delays, drops
+// and duplicates messages as a seed decides, and can be partitioned. Partitions and faults of responses spare a member's messages to
+// itself.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
 
-/** Probabilities per message, and the delay, drawn evenly: different delays reorder. */
+/** Probabilities per message, and the range of a uniformly distributed delay. Different delays reorder messages. */
 export type BusFaults = { lost: number; duplicated: number; lostReply: number; delayMs: readonly [number, number] }
 
 export interface SimulatedBusNetwork {
-  /** From now on; may be changed during a run. */
+  /** The current faults, which may be changed during a run. */
   readonly faults: BusFaults
   member(name: string): Bus
-  /** Cuts or mends what `from` sends to `to`; the other direction is cut separately. */
+  /** Blocks or unblocks messages from `from` to `to`. The other direction is not affected. */
   partition(from: string, to: string, cut: boolean): void
 }
 
 type Envelope = Readonly<{ from: string; body: unknown }>
 
-/** @param inner carries everything in the end; nothing else may use it. */
+/** @param inner the bus that delivers the messages; nothing else may use it. */
 export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNetwork {
   const faults: BusFaults = { lost: 0, duplicated: 0, lostReply: 0, delayMs: [0, 0] }
   const cuts = new Set<string>()
@@ -34,7 +35,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
     ...(message.transfer === undefined ? {} : { transfer: message.transfer }),
   })
 
-  /** Answers of `to` on their way back to `from`: late, in order, lost from some point on. A lost response is never followed by others. */
+  /** Wraps the responses from `to` back to `from`: they are delayed but stay in order, and once one is lost, so are all later ones. */
   const troubled = (from: string, to: string, reply: BusReply): BusReply => {
     if (from === to) return reply
     let broken = false
@@ -75,7 +76,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
       publish(subject, message) {
         if (rng.chance(faults.lost)) return
         const copies = rng.chance(faults.duplicated) ? 2 : 1
-        // A copy cannot give its buffers away twice.
+        // A buffer can only be transferred once, so a duplicated message transfers none.
         const sent = wrap(name, copies === 1 ? message : { body: message.body })
         for (let i = 0; i < copies; i++) later(() => inner.publish(subject, sent))
       },

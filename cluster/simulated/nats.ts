@@ -1,8 +1,8 @@
-// The NATS servers of a simulated hive, all in one process and in virtual time. Each node has its own connection, with the same Bus, SharedLog
-// and Table as from `cluster/nats/`.
+// Simulates the NATS servers of a hive, in one process and in virtual time. Each node gets its own connection, with the same Bus, SharedLog
+// and Table ports as `cluster/nats/` provides. Tests inject faults through the methods of SimulatedNats.
 //
-//   node a ── delay, loss, interruptions ──▶ servers: a stream per shard, the table ◀── delay, loss, interruptions ── node b
-//                                     unavailable, without a leader, full, losing their newest records
+//   node a ── delay, loss, interruptions ──▶ NATS: a stream per shard, the table ◀── delay, loss, interruptions ── node b
+//                                      down, without a leader, full, losing its newest records
 import type { Wire } from './wire.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -14,7 +14,7 @@ import { simulatedSharedLog } from './shared-log.ts'
 import { simulatedTable, tableStream } from './shared-table.ts'
 import { Stream } from './stream.ts'
 
-/** Probabilities per message, and the delay of each way, drawn evenly. Messages of one connection stay in order. */
+/** Probabilities per message, and the range of the delay in each direction. Requests of one connection stay in order. */
 export type NatsFaults = { lostRequest: number; lostReply: number; delayMs: readonly [number, number] }
 
 export interface SimulatedNats {
@@ -24,27 +24,27 @@ export interface SimulatedNats {
   readonly busFaults: BusFaults
   /** A node's connection. Connecting again under the same name, as after a crash, ends the one before. */
   connect(node: string): SimulatedConnection
-  /** Cuts a node off from the servers, or lets it back. */
+  /** Disconnects a node from NATS, or reconnects it. */
   cut(node: string, cut: boolean): void
-  /** Cuts a node's server off from the other servers, or lets it back. That server stores nothing, but still returns the node's own messages to it. */
+  /** Partitions a node's NATS server from the other servers, or heals that. It stores nothing, but still echoes the node's messages. */
   cutServer(node: string, cut: boolean): void
-  /** Makes all servers, or most of them, unavailable: no request is answered. */
+  /** Takes NATS down, so that no request gets a response, or brings it back. */
   setDown(isDown: boolean): void
-  /** Stops the leader of a shard's stream, or of the table if `shard` is null: there are no answers for this time. Its last messages may or may not be stored. */
+  /** Leaves a shard's stream (null: the table's) without a leader for a time. Requests get no response, but may still be stored. */
   loseLeader(shard: number | null, forMs: number): void
   /**
-   * Servers without `sync_interval: always` after a power failure: the newest records of a shard, or of the table where `shard` is null, are gone,
-   * although they were acknowledged.
+   * Drops the newest records of a shard's stream (null: the table's) although they were acknowledged, as a power failure does on servers
+   * without `sync_interval: always`.
    */
   loseEnd(shard: number | null, records: number): void
   /** All servers lose their data, and continue empty. */
   loseAll(): void
-  /** From its next connection on, a node uses other servers, which are empty at first; or the first ones again. */
+  /** Moves a node to a second, initially empty NATS cluster from its next connection on, or back to the first one. */
   move(node: string, isBack?: boolean): void
   hasMoved(node: string): boolean
   /** Limits the size of a shard's stream from now on. Default: no limit. */
   limit(shard: number, bytesMax: number): void
-  /** The stream of a shard on the servers that were there from the start, for checkers. */
+  /** A shard's stream in the first NATS cluster, for tests to inspect. */
   stream(shard: number): Stream
 }
 
@@ -52,13 +52,13 @@ export interface SimulatedConnection {
   readonly bus: Bus
   readonly log: SharedLog
   readonly table: Table
-  /** The progress of remote write in a shard. */
+  /** The stored progress of remote write in a shard, or the firing alerts. */
   sent(name: SentName): VersionedValue
   /** Ends the connection like a crash: messages in transit are lost. */
   close(): void
 }
 
-/** What one group of servers stores. */
+/** The streams of one NATS cluster. */
 class Store {
   readonly streams = new Map<number, Stream>()
   readonly table = tableStream()
@@ -83,7 +83,7 @@ const responseWaitMs = 2000
 export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const faults: NatsFaults = { lostRequest: 0, lostReply: 0, delayMs: [0, 0] }
   const network = simulatedBus(embeddedBus(clock), clock, rng.fork())
-  /** The servers that were there from the start, and those that nodes may move to. */
+  /** The first NATS cluster, and the one that nodes may move to. */
   const stores = [new Store(), new Store()] as const
   const moved = new Set<string>()
   const connections = new Map<string, SimulatedConnection & { store: Store; turn(connected: boolean): void }>()
@@ -117,7 +117,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
         await clock.sleep(arrivalMs - startMs)
         if (!open() || !connected(node) || luck.chance(faults.lostRequest)) return noResponse()
         if (!responses(one)) {
-          // The next leader may have got it from the one that died.
+          // The old leader may have replicated the request before it died, so it can take effect without a response.
           if (luck.chance(0.2)) serve()
           return noResponse()
         }

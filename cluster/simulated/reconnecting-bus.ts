@@ -1,4 +1,5 @@
-// A Bus whose connection can be lost. Without a connection, nothing is sent or received. When it is back, subscriptions work again.
+// Wraps a Bus to simulate a connection that can be lost. While it is down, nothing is sent or received; when it is back, subscriptions are
+// renewed, as the NATS client does.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -11,7 +12,7 @@ export interface ReconnectingBus extends Bus {
 
 export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clock, rng: Rng): ReconnectingBus {
   const subscriptions = new Set<{ begin: () => () => void; cancel: (() => void) | null }>()
-  /** A client that knows that it is disconnected rejects requests immediately. One that does not know it yet waits until the deadline. */
+  /** A client that knows it is disconnected fails a request immediately. One that has not noticed yet waits until the deadline. */
   const refuse = async (subject: string, deadlineMs: number): Promise<never> => {
     const known = rng.chance(0.5)
     await clock.sleep(known ? 0 : deadlineMs)

@@ -1,4 +1,5 @@
-// One node's view of the streams that all nodes share.
+// One node's SharedLog in the simulation, the counterpart of cluster/nats/log.ts. The streams are in memory and shared by all nodes; every
+// access goes through the node's Wire, which adds delays and losses.
 import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { AppendOutcome, LogRecord, SharedLog } from '../ports.ts'
@@ -6,16 +7,16 @@ import { readFailed } from '../read-failure.ts'
 import { SharedEnds } from '../shared-ends.ts'
 import type { Stream } from './stream.ts'
 
-/** As a NATS server with its default limits. */
+/** About what a NATS server accepts by default. */
 const recordBytesMax = (1 << 20) - 1024
-/** Records that one request brings. */
+/** The maximum number of records that one read request returns. */
 const readRecordsMax = 64
 
 /** @param known streams that a node learns of when it connects. */
 export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream, known: ReadonlyMap<number, Stream>): SharedLog {
   const ends = new SharedEnds()
   for (const [shard, { first, last }] of known) ends.refreshed(shard, { first, end: last })
-  /** Logs that only `restart` makes. */
+  /** Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again. */
   const expected = new Set<number>()
   const isLost = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
   const underWay = new Set<Promise<unknown>>()
@@ -119,7 +120,7 @@ function follower({ wire, stream, ends, isLost, cancels }: FollowerDependencies)
   return (shard, from, handler, failed) => {
     const one = stream(shard)
     let next = from
-    /** The last record that was read: if the stream has another one with this offset, the servers have lost some. */
+    /** The last record delivered. If its offset now holds another record, NATS has lost data. */
     let before: LogRecord | null = null
     let coming = false
     const cancel = (): void => {
@@ -161,7 +162,7 @@ function follower({ wire, stream, ends, isLost, cancels }: FollowerDependencies)
   }
 }
 
-/** Readers may give the bytes away. */
+/** Copies the bytes, because readers may transfer them to another thread. */
 function copyOf(record: LogRecord): LogRecord {
   return { ...record, bytes: record.bytes.slice() }
 }

@@ -1,4 +1,4 @@
-// A stream on the simulated servers: records with increasing offsets, and watchers that are notified of changes.
+// An in-memory stand-in for a JetStream stream: records with increasing offsets, and watchers that are notified of changes.
 import type { LogRecord } from '../ports.ts'
 
 export class Stream {
@@ -8,7 +8,7 @@ export class Stream {
   bytes = 0
   bytesMax = Infinity
   leaderlessUntilMs = 0
-  /** Whether the stream was not made yet, or the servers have lost it. */
+  /** Whether the stream has not been created yet, or was lost. */
   isMissing = true
   readonly watchers = new Set<() => void>()
 
@@ -20,7 +20,7 @@ export class Stream {
     return this.records[offset - this.first]
   }
 
-  /** Null: there is no room. */
+  /** Returns the record's offset; null if the stream is full. */
   append(publisher: number, sequence: number, bytes: Uint8Array): number | null {
     if (this.bytes + bytes.length > this.bytesMax) return null
     this.isMissing = false
@@ -46,7 +46,7 @@ export class Stream {
     this.changed()
   }
 
-  /** The servers have lost their storage: of the stream nothing is left, not even its name. */
+  /** Simulates the loss of NATS' storage: the stream no longer exists. */
   erase(): void {
     this.records = []
     this.bytes = 0

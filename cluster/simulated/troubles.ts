@@ -1,4 +1,5 @@
-// What happens to the servers of a simulated hive, drawn from a seed: nodes partitioned from them, leaders that die, all of them down, streams that are full.
+// Injects random faults into the simulated NATS, one after another and drawn from a seed: a disconnected node, streams without a leader, a
+// complete outage, or a full stream.
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { SimulatedNats } from './nats.ts'
@@ -9,10 +10,10 @@ export type Troubles = Readonly<{
   rng: Rng
   nodes: readonly string[]
   shards: number
-  /** From the end of one trouble to the next, and how long each lasts, at most; drawn evenly. */
+  /** The longest pause between two faults, and the longest fault. The actual times are uniformly distributed. */
   quietMsMax: number
   troubleMsMax: number
-  /** Called when a trouble begins, and when it is over. */
+  /** Called when a fault begins, and when it is over. */
   onTrouble?: (what: string) => void
 }>
 
@@ -31,7 +32,7 @@ export function disturb({ nats, clock, rng, nodes, shards, quietMsMax, troubleMs
         nats.cut(node, true)
         return () => nats.cut(node, false)
       case 2: {
-        // As long as JetStream takes to choose another.
+        // This is about how long JetStream takes to elect a new leader.
         const forMs = 4000 + rng.below(5000)
         onTrouble(`shard ${shard} and the table have no leader for ${forMs} ms`)
         nats.loseLeader(shard, forMs)

@@ -1,4 +1,4 @@
-/** Simulates the transport of requests to a stream, and of responses. */
+/** The link between one node and the simulated NATS, which delays and loses requests and responses. nats.ts implements it. */
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Stream } from './stream.ts'
 
