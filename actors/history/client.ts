@@ -1,4 +1,5 @@
-// The main thread's side of the history: sends calls to the history's thread, and restarts the thread if it ends.
+// The main thread's client of the history thread, which reads and writes the bucket. It matches responses to calls by id, forwards
+// cancellations, and restarts the thread if it exits.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'

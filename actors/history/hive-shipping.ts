@@ -1,5 +1,5 @@
-// Uploads the windows of a hive in order, on the node that currently has this work. If two nodes do this at the same time, the bucket contains a window twice, and all
-// readers ignore one of the two blocks.
+// Uploads a hive's samples to the bucket, one time window after the other. One node is assigned to this, and another takes over if uploads
+// stall. If two nodes upload at once, the bucket has a window twice, and all readers ignore one of the two blocks.
 //
 //   window is over ─▶ blocks of all nodes ─▶ one block ─▶ bucket ─▶ next window
 import type { Clock } from '../../src/ports/clock.ts'
@@ -11,9 +11,9 @@ export type HiveShippingDependencies = Readonly<{
   rangeMs: number
   /** The directory for the blocks of a window. */
   directory: string
-  /** Whether uploading is still this node's work. */
+  /** Whether uploading is currently assigned to this node. */
   isOwn: () => boolean
-  /** The position of this node among all nodes, so that they do not all stand in at once. */
+  /** The position of this node among all nodes. It staggers takeovers, so that the nodes do not all take over at once. */
   rank: () => number
   /** The time of the hive's oldest sample. Throws UNAVAILABLE if it is unknown. */
   oldestMs: () => Promise<number>
@@ -21,24 +21,30 @@ export type HiveShippingDependencies = Readonly<{
   list: () => Promise<unknown>
   /** The time up to which the bucket had the hive's samples in the last listing; −∞ if it had none. */
   uploadedUntilMs: () => number
-  /** Writes blocks with all samples of a window to the directory and returns their relative paths. Throws UNAVAILABLE if some of the samples are currently unavailable. */
+  /**
+   * Writes blocks with all samples of a window to the directory, and returns their relative paths. Throws UNAVAILABLE if some samples
+   * cannot be read at present.
+   */
   collect: (window: Readonly<{ startMs: number; endMs: number }>, directory: string) => Promise<readonly string[]>
   /** Merges these blocks, and uploads the result. */
   ship: (window: HiveWindow) => Promise<unknown>
 }>
 
-/** A window is uploaded this time after its end, as a share of its length: by then, most shards have written it to blocks, and late samples have arrived. */
+/**
+ * The delay between the end of a window and its upload, as a fraction of its length. By then, most shards have written it to blocks, and
+ * late samples have arrived.
+ */
 const restPart = 7 / 12
 
-/** How long a due window may wait, and uploads may make no progress, before another node stands in; later ones wait longer. */
+/** Another node takes over when a due window has waited this long and uploads have made no progress. Each rank adds to the wait. */
 const patienceMs = 30 * 60_000
 const patienceByRankMs = 10 * 60_000
 
 export class HiveShipping {
   readonly #deps: HiveShippingDependencies
-  /** Whether this node does the work of another one. */
+  /** Whether this node has taken over from the assigned one. */
   #standsIn = false
-  /** End of the uploaded samples as last seen, when that was new, and the end of what this node uploaded last. */
+  /** The end of the bucket's samples as last seen, when that last changed, and the end of this node's own last upload. */
   #seenUntilMs = -Infinity
   #progressMs: number
   #shippedUntilMs = -Infinity
@@ -51,8 +57,8 @@ export class HiveShipping {
   }
 
   /**
-   * Whether this node uploads now: this is its work, or the node with this work has not uploaded anything for too long. That node may not reach the bucket, or may have been
-   * started without one.
+   * Whether this node should upload now: it is assigned to, or the assigned node has uploaded nothing for too long. That node may be unable
+   * to reach the bucket, or may have been started without one.
    */
   async isAtWork(): Promise<boolean> {
     const { clock, isOwn, rank, uploadedUntilMs } = this.#deps
@@ -70,7 +76,7 @@ export class HiveShipping {
     return (this.#standsIn = window !== null && isOver(this.#dueMs(window)))
   }
 
-  /** Uploads all windows that are due, from oldest to newest. Throws errors of the bucket and the other nodes; the next call continues. */
+  /** Uploads all due windows, oldest first. Throws if the bucket or another node fails; the next call resumes. */
   async run(): Promise<void> {
     const { directory, list, collect, ship } = this.#deps
     let lastMs = -Infinity
@@ -78,7 +84,7 @@ export class HiveShipping {
       // another node may have uploaded this window since the bucket was listed
       await list()
       const window = await this.#next()
-      // the block is not complete in the bucket: it is uploaded again before the next call
+      // the same window again means that its block is incomplete in the bucket; that upload is retried before the next call
       if (window === null || window.startMs === lastMs) return
       lastMs = window.startMs
       const parts = await collect(window, directory)
@@ -99,7 +105,7 @@ export class HiveShipping {
 
   /** The time up to which no uploads are needed any more; −∞ if the bucket has no samples of this hive. */
   get #behindMs(): number {
-    // windows that were found empty while the clock was ahead are still to come
+    // windows that were found empty while the clock was wrongly ahead may still get samples
     const emptyUntilMs = this.#emptyUntilMs > this.#deps.clock.nowMs() ? -Infinity : this.#emptyUntilMs
     return Math.max(emptyUntilMs, this.#deps.uploadedUntilMs())
   }

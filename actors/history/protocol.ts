@@ -1,4 +1,4 @@
-// Messages to and from the history's thread.
+// The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the bucket.
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { ErrorCode } from '../../src/base/errors.ts'
 import type { HistoryOptions, HistoryStatus } from '../../src/history/history.ts'
@@ -7,7 +7,7 @@ import type { HistoryResponse, HistoryIdentity, HistoryRequest, LabelResponse, L
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
-  /** The text of --objstore.config; '' if a file contains it, which is read again when the bucket rejects the credentials. */
+  /** The text of --objstore.config, or '' if `configFile` is used. That file is read again when the bucket rejects the credentials. */
   config: string
   configFile: string
   userAgent: string
@@ -20,11 +20,11 @@ export type HistoryCalls = Readonly<{
   read: [HistoryRequest, HistoryResponse]
   labelTexts: [LabelRequest, LabelResponse]
   identify: [HistoryIdentity, null]
-  /** Uploads the waiting blocks. */
+  /** Uploads the blocks that are queued for upload. */
   upload: [null, null]
   /** In a hive: merges the blocks of a window, and uploads the result. */
   ship: [HiveWindow, null]
-  /** In a hive: removes the waiting blocks, because uploading is now another node's work. */
+  /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
   drop: [null, null]
   /** Merges blocks in the bucket, if this is enabled. */
   compact: [null, null]
@@ -39,6 +39,6 @@ export type ToHistory = Readonly<{ kind: 'call'; id: number; name: HistoryCall; 
 export type FromHistory =
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>
   | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
-  /** Sent after each listing, so that queries need not ask for this status. */
+  /** Sent after each listing, so that queries need not request the status. */
   | Readonly<{ kind: 'status'; status: HistoryStatus }>
   | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>

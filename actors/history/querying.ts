@@ -1,6 +1,8 @@
-// Adds the history in the bucket to queries: series for each leaf that begins before the samples in this server's storage, and the steps that can't be evaluated.
+// Adds samples from the bucket to queries. For each leaf (a part of a query that reads samples), it fetches the series that local storage
+// does not cover. If some of them cannot be read, it works out which steps of the result must be omitted.
 //
-//   leaves ─▶ those that begin before the local samples, or for which other servers have blocks ─▶ the history's thread ─▶ series, missing parts ─▶ steps to omit
+//   leaves that begin before the local samples, or for which other servers have blocks
+//     ─▶ history thread ─▶ series and missing parts ─▶ steps to omit
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Aggregate } from '../../src/history/downsampling/downsampled.ts'
@@ -26,11 +28,11 @@ type Query = Readonly<{ query: string; startMs: number; endMs: number; timeoutMs
 export type FromHistory = Readonly<{
   /** The series of each leaf. */
   series: readonly (readonly HistorySeries[])[]
-  /** Steps in these closed ranges require samples that can't be read. */
+  /** Steps in these closed ranges must be omitted, because they need samples that cannot be read. */
   hidden: readonly TimeRange[]
-  /** For each leaf, the time from which samples of the storage are used. */
+  /** For each leaf, the time from which samples of local storage are used. */
   localFromMs: readonly number[]
-  /** Descriptions of missing samples. */
+  /** Warnings that describe the missing samples. */
   lacks: readonly string[]
 }>
 
@@ -141,25 +143,28 @@ const aggregates: Readonly<Record<string, Aggregate>> = {
   min_over_time: 'min',
   rate: 'counter',
 }
-/** Functions that need single samples, which downsampled blocks do not contain. */
+/** Functions that need raw samples, which downsampled blocks do not contain. */
 const needingSamples = new Set(['changes', 'resets'])
 
 function aggregateFor({ work }: Leaf): Aggregate {
   return (work.kind === 'range' ? aggregates[work.call.func] : undefined) ?? 'average'
 }
 
-/** The maximum resolution: a fifth of the step, as in Thanos. For a function over a range, at most half of the range, so that it contains two points. */
+/**
+ * The coarsest usable resolution: a fifth of the step, as in Thanos. For a range function, it is at most half of the range, so that the
+ * range contains two points.
+ */
 function resolutionFor({ work, grid }: Leaf): number {
   if (grid.steps < 2 || work.kind === 'raw') return 0
   if (work.kind === 'lookback') return grid.stepMs / 5
   return needingSamples.has(work.call.func) ? 0 : Math.min(grid.stepMs / 5, work.call.rangeMs / 2)
 }
 
-/** The steps of a query that use a given part of a leaf's samples. */
+/** The time range of the query steps that depend on the given part of a leaf's samples. */
 function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: Query): TimeRange {
   // with @, every step may use the same samples
   if (query.query.includes('@')) return { startMs: -Infinity, endMs: Infinity }
-  // A step uses the newest samples: shortly after the missing part, all series have newer ones.
+  // An instant selector needs only the newest sample, and one scrape after the gap every series has a newer one.
   const spareMs = leaf.work.kind === 'lookback' ? Math.max(0, leaf.lookbackMs - scrapedAgainMs) : 0
   return { startMs: startMs + (query.endMs - leaf.endMs), endMs: endMs + (query.startMs - leaf.startMs) - spareMs }
 }

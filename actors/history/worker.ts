@@ -1,4 +1,5 @@
-// The program of the history's thread, so that requests to the bucket and decompressing years of samples delay neither scrapes nor queries of recent samples.
+// The history thread: runs the calls of client.ts against the bucket. It is a thread of its own, so that bucket requests and decompressing
+// years of samples delay neither scrapes nor queries of recent samples.
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'

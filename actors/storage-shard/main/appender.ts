@@ -1,9 +1,10 @@
-// The publisher of one node, through which all samples are written to the logs of the shards.
+// Writes all samples of this node to the logs of their shards. The appender is the node's publisher: it numbers its records, and announces
+// the labels of each series once. After that, records identify the series by a small number, its ref.
 //
 //   append ─▶ split by shard into builders ─▶ record ─▶ Log ─▶ durable ─▶ applied by the shard ─▶ the caller's promise
 //
-// There is only one unacknowledged record per shard at a time, which keeps the order; under load, records become larger instead of latency longer. Rejected samples are
-// reported by their index in the record, so that each caller gets its own results, even if a record contains samples of several callers.
+// Each shard has at most one record in flight to the log. This keeps the order, and under load records grow instead of latency. A shard
+// acks each record after applying it, and lists rejected samples by index, so callers that share a record each get their own result.
 import { assert } from '../../../src/base/assert.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
@@ -34,32 +35,38 @@ export type AppenderOptions = Readonly<{
   /** A power of two. */
   shards: number
   publisher: number
-  /** How long a lingering append may wait for others, to share their record. */
+  /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
   lingerMs: number
-  /** How long an append waits to be applied once it is durable. */
+  /** How long an append waits for the shard's ack once its record is durable. */
   appliedWaitMs: number
-  /** Bytes in records that are not applied yet before appends are refused. */
+  /** Appends are rejected while records that are not yet applied take more bytes than this. */
   outstandingBytesMax: number
-  /** Largest record that the log takes; default: no bound. */
+  /** The size of the largest record that the log accepts. Default: no limit. */
   recordBytesMax?: number
-  /** Whether every record of a shard is applied. Only set if a lost log may be replaced by one that lacks announcements of series. */
+  /**
+   * Whether all of this node's records for a shard are applied. Set only in a hive, where a lost log may be replaced by one that lacks
+   * series announcements.
+   */
   isSettled?: (shard: number) => boolean
-  /** Has all open series of a shard announced again before its next record. */
+  /** Requests that all open series of a shard are announced again before its next record. */
   announceAgain?: (shard: number) => void
-  /** Why writes other than scrapes are refused at present; null if they are taken. */
+  /** Why writes other than scrapes are currently rejected; null if they are accepted. */
   refusal?: () => string | null
-  /** Samples up to this age are never too old for a shard. Older ones may be, so their append fails unless an in-sync replica says whether it took them. Default: no limit. */
+  /**
+   * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica acks it. Default:
+   * no limit.
+   */
   safeAgeMs?: number
-  /** For how long a durable record is considered outstanding if no replica reports that it was applied; default: forever. */
+  /** How long a durable record counts as outstanding if no replica acks it. Default: forever. */
   forgetMs?: number
-  /** Start times of samples are stored. Default: they are left out. */
+  /** Whether the start times of samples are stored. Default: false. */
   storesStartTimes?: boolean
 }>
 
-/** Pause after a spooled record. Spooled records go to the log one by one later, so few full ones are better than many small ones. */
+/** The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many small ones. */
 const spooledPauseMs = 250
 const sealBytesMax = limits.batchBytes * 4
-/** The number of samples after which the size of the record is looked at again. */
+/** The most samples of one series that are added in one go, so that the size of the record is checked often enough. */
 const runMax = 4096
 /** Limits how often a shard rewinds while two nodes of a hive disagree about the time. */
 const forcedCheckEveryMs = 30_000
@@ -72,7 +79,7 @@ export class LogAppender implements Appender {
   /** Creation time of the newest series. */
   #createdUs = 0
   #outstandingBytes = 0
-  /** A record that is being built is sealed when it is larger. */
+  /** A record is sealed (encoded and queued for sending) once it exceeds this size. */
   readonly #sealBytes: number
   #isLingering = false
   #isFlushing = false
@@ -131,7 +138,7 @@ export class LogAppender implements Appender {
     return this.#append(batch, false)
   }
 
-  /** This appender for scrapes: their batches wait a little for each other, so that they share a sync of the log. */
+  /** Returns the appender for scrapes. Their batches wait briefly for each other, so that they share one sync of the log. */
   lingering(): Appender {
     return {
       open: (labels) => this.open(labels),
@@ -154,7 +161,7 @@ export class LogAppender implements Appender {
     })
   }
 
-  /** Has ended series cut into blocks, on the shards for which `isMeant` is true; resolves when these have begun. */
+  /** Makes the shards selected by `isMeant` write their stale series to blocks. Resolves when they have started. */
   cutStaleSeries(isMeant: (shard: number) => boolean = () => true): Promise<AppendResult> {
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject)
@@ -219,7 +226,7 @@ export class LogAppender implements Appender {
     const bits = this.#shardBits
     const { handles, times, timeMs, length, histograms = [] } = batch
     const addHistogram = (index: number): void => this.#addHistogram(histograms[index]!, pending)
-    // a long append becomes several records: the older samples of a series have to be in the earlier ones
+    // a large append is split into several records, and the older samples of a series must be in the earlier ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
     for (let i = 0; i < length;) {
       const handle = handles[i]!
@@ -240,7 +247,7 @@ export class LogAppender implements Appender {
     order?.rest(addHistogram)
   }
 
-  /** The usual scrape: floats with one time, each of another series. A loop of its own takes a seventh less time. */
+  /** The fast path for a typical scrape: floats with one timestamp, each of a different series. It saves a seventh of the time. */
   #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
     const outboxes = this.#outboxes
     const mask = this.#options.shards - 1
@@ -266,7 +273,7 @@ export class LogAppender implements Appender {
     if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
   }
 
-  /** Opens a part for this append in the record being built, unless the last part is this append's already. */
+  /** Records that the next samples of the open record belong to this append, so that rejections can be traced back to it. */
   #part(outbox: ShardOutbox, owner: PendingAppend): void {
     if (outbox.owner === owner) return
     outbox.owner = owner
@@ -282,7 +289,7 @@ export class LogAppender implements Appender {
   }
 
   #seal(outbox: ShardOutbox): void {
-    // A record that `open` has filled is only a little over the limit
+    // `open` seals just above the limit, so a much larger size means that announcements were carried over from failed records
     if (outbox.builder.announcementBytes > this.#sealBytes * 1.25) this.#sealAnnouncements(outbox)
     const last = outbox.parts.at(-1)
     if (last !== undefined) {
@@ -294,7 +301,7 @@ export class LogAppender implements Appender {
     if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
     const nowMs = this.#options.clock.nowMs()
     const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs))
-    // after a start, or after the clock was set back, the shard may have samples of the future
+    // after a restart, or after the clock was set back, the shard may hold samples from the future
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
     outbox.queue.push({ bytes, sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
@@ -332,14 +339,14 @@ export class LogAppender implements Appender {
     return this.#options.publisher
   }
 
-  /** Records that announce the series of a shard that were open before the record `sequence`. */
+  /** Builds records that announce all series of a shard that were open before the record `sequence`. */
   announcementsBefore(shard: number, sequence: number): Uint8Array[] {
     return this.#outboxes[shard]!.open!.recordsBefore(sequence, this.#sealBytes, this.#options.clock.nowMs())
   }
 
   /**
-   * A log that begins at `first` has replaced the lost log of a shard. Records of the lost one are not reported as applied, so their callers wait no longer:
-   * the records are spooled, and sent again.
+   * Called when a new log, starting at offset `first`, has replaced a shard's lost log. Records of the lost log will never be acked, so
+   * their callers stop waiting. The spool sends these records again.
    */
   replaced(shard: number, first: number): void {
     const { waiting } = this.#outboxes[shard]!
@@ -376,13 +383,15 @@ export class LogAppender implements Appender {
     for (const outbox of this.#outboxes) if (!outbox.sending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
   }
 
-  /** Sends due records one after the other. Samples that arrive in the meantime and may wait are left for the next time, so that there are few, large records. */
+  /**
+   * Sends due records one at a time. Lingering samples that arrive meanwhile stay for the next flush, which keeps records few and large.
+   */
   async #send(outbox: ShardOutbox): Promise<void> {
     outbox.sending = true
     for (;;) {
       if (outbox.queue.length === 0) {
         const { isDue, builder } = outbox
-        // refs that a record with samples could not release are released immediately, by a record after it
+        // a record with samples does not release refs, so pending releases follow at once in a record of their own
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.#seal(outbox)
       }
@@ -412,7 +421,7 @@ export class LogAppender implements Appender {
       } else {
         this.#outstandingBytes -= size
         this.#failed(outbox, record, result)
-        // announcements that were carried over wait for the next append: sent immediately, they would fail again and again
+        // carried-over announcements wait for the next append; retrying them at once would fail in a tight loop
         if (outbox.parts.length === 0) break
       }
     }
@@ -421,7 +430,7 @@ export class LogAppender implements Appender {
 
   #durable(outbox: ShardOutbox, offset: number, record: Sealed, size: number): void {
     outbox.durable = offset
-    // no append waits for earlier records that were spooled, so acks that they were applied are dropped
+    // early acks with lower offsets belong to spooled records, for which no append waits
     for (const earlier of outbox.earlyAcks.keys()) if (earlier < offset) outbox.earlyAcks.delete(earlier)
     const waiter: RecordWaiter = { parts: record.parts, floats: record.floats, size, sinceMs: this.#options.clock.monotonicMs() }
     const early = outbox.earlyAcks.get(offset)
@@ -444,7 +453,10 @@ export class LogAppender implements Appender {
     leave(parts)
   }
 
-  /** Fails the appends of a record without an in-sync replica's report, if the shard may have refused their samples as too old. Their clients send them again; nobody repeats a scrape. */
+  /**
+   * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as too old, so that their
+   * clients retry. Scrapes are exempt, because they cannot be repeated.
+   */
   #doubt({ parts, sinceMs }: RecordWaiter): void {
     const { clock, safeAgeMs = Infinity } = this.#options
     const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
@@ -458,8 +470,9 @@ export class LogAppender implements Appender {
   }
 
   /**
-   * Must be called for every record that a shard has applied; `refusals` are for readRefusals, null if there are none.
-   * @param isPartial the replica lacks older records. It may not know the newest sample of the shard, and then takes samples that are too old for in-sync replicas.
+   * Handles a shard's ack, and must be called for every applied record. `refusals` is decoded by `readRefusals`; null if there are none.
+   * @param isPartial the ack is from a partial replica. It may not know the shard's newest sample, and so may accept samples that in-sync
+   *   replicas reject as too old.
    */
   applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial = false): void {
     const outbox = this.#outboxes[shard]!
@@ -467,7 +480,7 @@ export class LogAppender implements Appender {
     if (isPartial) outbox.partialUntil = Math.max(outbox.partialUntil, offset)
     if (refusals !== null && offset > outbox.announcedAt) this.#announceAgain(outbox, refusals)
     if (refusals !== null) this.#suspectClock(outbox, refusals)
-    // records are applied in order, so the earlier ones are applied too, and only the acks got lost
+    // acks are cumulative: records are applied in order, so the earlier ones are applied too, and only their acks were lost
     for (const [earlier, one] of outbox.waiting) {
       if (earlier >= offset) break
       outbox.waiting.delete(earlier)
@@ -484,7 +497,7 @@ export class LogAppender implements Appender {
     this.#finish(waiter, refusals)
   }
 
-  /** If a replica that began in the middle of the log does not know some series, announces all open ones before the next record. */
+  /** A replica that started in the middle of the log may not know some refs. All open series are then announced again. */
   #announceAgain(outbox: ShardOutbox, refusals: Uint32Array): void {
     let isUnknown = false
     readRefusals(refusals, (_, reason) => (isUnknown ||= reason === unannounced))
@@ -493,7 +506,7 @@ export class LogAppender implements Appender {
     this.#options.announceAgain?.(outbox.shard)
   }
 
-  /** Samples may be rejected as too old because another node's clock is ahead. The next record then asks for a clock check. */
+  /** Samples may be rejected as too old because another node's clock is ahead. The next record then requests a clock check. */
   #suspectClock(outbox: ShardOutbox, refusals: Uint32Array): void {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - outbox.forcedCheckMs < forcedCheckEveryMs) return
@@ -546,6 +559,7 @@ export class LogAppender implements Appender {
     }
   }
 
+  /** Periodically stops appends from waiting for acks that are overdue, and marks their shards as unresponsive. */
   #sweepLater(): void {
     this.#sweeping = true
     this.#options.clock.after(this.#options.appliedWaitMs / 4, () => {

@@ -1,5 +1,5 @@
-// The series that a publisher has announced to one shard, kept so that they can be announced again: a log that replaced a lost one may lack some. Announcements
-// stay packed as they were sent, some 40 bytes a series.
+// Tracks the series that this node has announced to one shard, so that they can be announced again if a new log replaces a lost one.
+// Announcements stay packed as they were sent, at about 40 bytes per series.
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 
@@ -14,19 +14,19 @@ export class OpenSeries {
   /** Size after the last `tidy`. */
   #tidyBytes = 0
 
-  /** What a record announces and releases. */
+  /** Remembers which series a record announces and releases. */
   note(entry: Entry): void {
     if (entry.announced.length === 0 && entry.released.length === 0) return
     this.#entries.push(entry)
     this.#bytes += entry.announced.length + entry.released.length * 4
   }
 
-  /** Whether many entries may be of series that are not open any more. */
+  /** Whether the entries have grown enough since the last `tidy` that many may be for released series. */
   get isUntidy(): boolean {
     return this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
   }
 
-  /** Forgets released series. Only for a publisher whose records have all been applied: none of them will be sent again and need these series. */
+  /** Drops released series. Call it only when all records are applied, because a record that is sent again may need these series. */
   tidy(): void {
     const sequence = this.#entries.at(-1)?.sequence ?? 0
     const builder = new WriteBatchBuilder()
@@ -36,7 +36,7 @@ export class OpenSeries {
     this.#bytes = this.#tidyBytes = announced.length
   }
 
-  /** Records that announce all series that were open before the record `sequence`, each of limited size. */
+  /** Builds records of about `bytesMax` at most that announce all series that were open before the record `sequence`. */
   recordsBefore(sequence: number, bytesMax: number, nowMs: number): Uint8Array[] {
     const records: Uint8Array[] = []
     const builder = new WriteBatchBuilder()

@@ -1,4 +1,5 @@
-// The outcome of one call of `append`, whose samples may be in records of several shards, together with those of other calls.
+// Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in each. The promise
+// settles when all parts are handed out (`sealed`) and none is outstanding.
 import type { AppendResult } from '../../../src/model/appender.ts'
 import { outcome } from '../../../src/tsdb/head/head.ts'
 import { refusalText } from './refusal-text.ts'
@@ -23,7 +24,7 @@ export class PendingAppend {
   failure: unknown = null
   readonly resolve: (result: AppendResult) => void
   readonly reject: (thrown: unknown) => void
-  /** Its samples may wait for those of others. */
+  /** Whether its samples may wait briefly to share a record with other appends. */
   readonly lingers: boolean
   readonly #settled: () => void
   constructor(resolve: (result: AppendResult) => void, reject: (thrown: unknown) => void, lingers: boolean, settled: () => void) {

@@ -1,4 +1,5 @@
-// Requests to storage workers that are not answered yet. A flag in shared memory cancels a request while its worker is busy with it.
+// Tracks the requests to storage workers that await a response. Each has a cancellation flag in shared memory, which a busy worker can see
+// without reading its messages.
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { cancelSlots } from '../shared/worker-protocol.ts'
@@ -20,7 +21,7 @@ export class PendingRequests {
   readonly #requests = new Map<number, Request>()
   #next = 1
 
-  /** Resolves with the response. @param send sends the request, with its number and the slot of its flag. */
+  /** Registers a request, and resolves with its response. `send` gets the request's id and the slot of its cancellation flag. */
   add<A>(worker: number, signal: Cancellation | undefined, send: (id: number, slot: number) => void): Promise<A> {
     const slot = this.#freeSlots.pop()
     if (slot === undefined)

@@ -1,3 +1,4 @@
+// Turns a shard's rejection of a sample into the error message that the writer gets.
 import { formatFloatG } from '../../../src/model/number-text.ts'
 import { outcome } from '../../../src/tsdb/head/head.ts'
 import type { Refusal } from '../shared/refusals.ts'
@@ -9,7 +10,7 @@ const refusalTexts: Readonly<Record<number, string>> = {
   [outcome.tooOld]: 'too old sample',
 }
 
-/** The reason why a sample was refused, in Prometheus' words. Source: prometheus storage/interface.go. */
+/** The reason why a sample was rejected, in Prometheus' words. Source: prometheus storage/interface.go. */
 export function refusalText({ outcome: reason, duplicate }: Refusal): string {
   const text = refusalTexts[reason] ?? 'unknown'
   if (duplicate === null) return text

@@ -1,13 +1,14 @@
-// Records on their way to one shard: the one that is being built, those that are to be sent, and those that the shard has not applied yet.
+// The appender's state for one shard: the record being built, the sealed records that wait to be sent, and the durable ones that await an
+// ack. It also allocates refs, the numbers by which records identify series.
 import { appendAll } from '../../../src/base/append-all.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { OpenSeries } from './open-series.ts'
 import type { PendingAppend } from './pending-append.ts'
 
-/** The samples of one append in a record: floats from `from` to `to`, and histograms from `histogramFrom` to `histogramTo`, both exclusive. */
+/** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
 export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
-/** A durable record until it is applied; its callers may have stopped waiting (parts empty). */
+/** A durable record that awaits its ack. `parts` is empty once its callers have stopped waiting. */
 export type RecordWaiter = { parts: readonly Part[]; readonly floats: number; readonly size: number; readonly sinceMs: number }
 export type Sealed = Readonly<{ bytes: Uint8Array; sequence: number; parts: readonly Part[]; floats: number; released: readonly number[] }>
 
@@ -18,32 +19,35 @@ export interface ShardOutbox {
   /** The append that the last part belongs to. */
   owner: PendingAppend | null
   histograms: number
-  /** How late the samples of the record that is being built may arrive. */
+  /** How far the samples of the record being built may be behind the shard's newest sample. */
   lateMs: number
   released: number[]
   readonly queue: Sealed[]
   sending: boolean
-  /** Whether the record in the builder has waited long enough, or may not wait. */
+  /** Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger. */
   isDue: boolean
   sequence: number
   nextRef: number
-  /** Refs that new series may get. */
+  /** Released refs that can be reused now. */
   readonly freeRefs: number[]
-  /** Released refs that new series may get later, in a hive: by the time of their release, the oldest first. */
+  /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
   readonly restingRefs: Readonly<{ sinceMs: number; refs: readonly number[] }>[]
   /** Durable records that are not applied yet, by offset, in order. */
   readonly waiting: Map<number, RecordWaiter>
   /** Offset of the newest record that the log has confirmed. */
   durable: number
-  /** By offset: refusals of records that were applied before the log confirmed them. */
+  /** Acks that arrived before the log confirmed their record: the rejected samples, by offset. */
   readonly earlyAcks: Map<number, Uint32Array | null>
-  /** Whether an ack that a record was applied is overdue, and none has arrived since: until then, appends do not wait for these reports. */
+  /** Whether an ack is overdue and none has arrived since. While this is set, appends do not wait for acks. */
   isUnresponsive: boolean
-  /** Offset of the newest record when all series were last to be announced again: refusals up to there need no further announcement. */
+  /** The newest durable offset when all series were last announced again. Unknown refs up to there need no further announcement. */
   announcedAt: number
   /** Offset of the last record that a partial replica has acknowledged. */
   partialUntil: number
-  /** The next record asks for a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a check. */
+  /**
+   * The next record requests a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a
+   * check.
+   */
   checkClockBeforeMs: number
   /** Monotonic time at which rejected samples last forced a clock check. */
   forcedCheckMs: number
@@ -82,21 +86,21 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
 }
 
 /**
- * How long a released ref rests in a hive. Where the servers lose the record that gives a ref to another series, replicas take samples of that ref for samples of the
- * series before: until a record of a writer that has ended meanwhile can still arrive, no ref may have two series.
+ * How long a released ref stays unused in a hive. If NATS lost the record that reassigns a ref, replicas would add the new series' samples
+ * to the old series. So a ref is not reused while records of a writer that has since exited can still arrive.
  */
 const restMs = 900_000
 
 /** A ref for a new series. */
 export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>): number {
   const { freeRefs, restingRefs } = outbox
-  // the clock is only asked where refs rest, because that takes longer than the rest of opening a series
+  // the clock is read last, because that costs more than the rest of opening a series
   while (freeRefs.length === 0 && restingRefs.length > 0 && clock.monotonicMs() - restingRefs[0]!.sinceMs > restMs)
     appendAll(freeRefs, restingRefs.shift()!.refs)
   return freeRefs.pop() ?? outbox.nextRef++
 }
 
-/** The log has the record that releases these refs. */
+/** Makes refs reusable, in a hive after a delay. Call it once the record that releases them is durable. */
 export function giveBackRefs({ open, freeRefs, restingRefs }: ShardOutbox, refs: readonly number[], nowMs: number): void {
   if (open === null) appendAll(freeRefs, refs)
   else if (refs.length > 0) restingRefs.push({ sinceMs: nowMs, refs })

@@ -1,10 +1,11 @@
-// Sends records to a storage worker. One message contains many records, because a message costs more than applying a record.
+// Batches the records for a storage worker, because a message between threads costs more than applying a record. Records that nobody waits
+// for are deferred for some seconds, or until a request needs them.
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
 
 /** The size of a message with replayed records. */
 const replayBytes = 256 << 10
-/** The limits in time and bytes for records that may wait to be applied because no caller needs them. Applied together, many samples need only one look-up of their series. */
+/** Limits on the age and total size of deferred records. Applied together, many samples need only one lookup of their series. */
 const waitMs = 10_000
 const waitBytesMax = 4 << 20
 
@@ -14,7 +15,7 @@ export class WorkerOutbox {
   #records: WorkerRecord[] = []
   #bytes = 0
   #isFlushing = false
-  /** For each shard, the records that may wait to be applied. */
+  /** The deferred records of each shard. */
   readonly #waiting = new Map<number, WorkerRecord[]>()
   #waitingBytes = 0
   #willHurry = false
@@ -33,7 +34,7 @@ export class WorkerOutbox {
     queueMicrotask(() => this.flush())
   }
 
-  /** Adds a record whose application no caller waits for. */
+  /** Defers a record that no caller waits for. */
   addLater(record: WorkerRecord): void {
     if (!this.#willHurry) {
       this.#willHurry = true
@@ -49,12 +50,12 @@ export class WorkerOutbox {
     if (this.#waitingBytes > waitBytesMax) this.hurryAll()
   }
 
-  /** Offset of a shard's newest waiting record; undefined if there is none. */
+  /** The offset of a shard's newest deferred record; undefined if there is none. */
   newestWaiting(shard: number): number | undefined {
     return this.#waiting.get(shard)?.at(-1)?.offset
   }
 
-  /** Sends the waiting records of a shard. */
+  /** Sends the deferred records of a shard now. */
   hurry(shard: number): void {
     if (!this.#waiting.has(shard)) return
     this.#queueWaiting(shard)
@@ -77,7 +78,7 @@ export class WorkerOutbox {
     this.#send(records, transfer)
   }
 
-  /** Drops the waiting records of a shard. */
+  /** Drops the deferred records of a shard. */
   forget(shard: number): void {
     this.#takeWaiting(shard)
   }
@@ -94,7 +95,7 @@ export class WorkerOutbox {
     this.#bytes += record.bytes.length
   }
 
-  /** Moves the waiting records of a shard to the next message, before any newer one. */
+  /** Moves the deferred records of a shard into the next message, so that they precede newer ones. */
   #queueWaiting(shard: number): void {
     for (const record of this.#takeWaiting(shard)) this.#queue(record)
   }

@@ -1,5 +1,5 @@
-// The main thread's side of the storage workers: starts them, feeds each shard's log to the worker that owns it, sends them requests, and restarts a worker
-// that has died, from its snapshots and the log.
+// Manages the storage worker threads from the main thread: starts them, feeds each shard's log to the worker that owns the shard, and sends
+// them requests. A worker that dies is restarted, and recovers from its snapshots and the log.
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
@@ -17,7 +17,7 @@ import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
 import type { FromWorker, WorkerSetup, ToWorker } from '../shared/worker-protocol.ts'
 
-/** Progress of a start: number of records to replay, and of those that are applied. */
+/** Progress at startup: the number of records to replay, and how many of them are applied. */
 export type ReplayProgress = { total: number; done: number }
 
 /** What a worker needs of a log. */
@@ -35,24 +35,24 @@ export type WorkersOptions = Readonly<{
   logger: Logger
   setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps'>
   workers: number
-  /** Shards to begin with; default: all. */
+  /** The shards to open at startup. Default: all. */
   held?: readonly number[]
-  /** Called for every part of the log that was, or should have been, removed. */
+  /** Called after every attempt to trim the log. */
   onTrimmed: (durationMs: number, failed: boolean) => void
   /** Called for every applied record. */
   onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number) => void
-  /** Set in a hive, where other nodes have replicas too: a log without a shard's next record is then not damaged. */
+  /** Set only in a hive. There, a gap in a log need not mean lost data, because other nodes have replicas. */
   others?: OtherReplicas
 }>
 
-/** The records up to `end` must be applied until a shard has caught up with its log. `done` is called after that. */
+/** A replay in progress. `done` is called when the records up to offset `end` are applied. */
 type Replay = { end: number; readonly done: () => void }
 
-/** A shard that a worker has. */
+/** The main thread's view of a shard that a worker holds. */
 type HeldShard = {
   /**
-   * `opening`: the worker loads the shard, or is being restarted. `joining`: this node determines where the log of the shard continues. Each time a shard enters a
-   * state, the state is a new object, so that work that belongs to a state can detect its end.
+   * `opening`: the worker is loading the shard, or restarting. `joining`: this node is finding out where the shard's log continues. Every
+   * transition creates a new object, so that asynchronous work can detect by identity that its state has ended.
    */
   state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
   /** Offset of the last applied record. */
@@ -70,7 +70,7 @@ function newShard(): HeldShard {
   return { state: { kind: 'opening' }, applied: 0, log: null, replay: null, onOpened: () => {}, unfollow: () => {} }
 }
 
-/** Called when the shard must be opened again, or is removed: ends all waits for it. */
+/** Stops following a shard's log and wakes everything that waits for the shard. Called when it is removed or must be reopened. */
 function close(held: HeldShard): void {
   held.state = { kind: 'opening' }
   held.log = null
@@ -93,7 +93,7 @@ interface Running {
   readonly outbox: WorkerOutbox
   worker: RunningWorker | null
   startedMs: number
-  /** How often the worker has ended in a row. */
+  /** The number of consecutive crashes, for the back-off. */
   failures: number
 }
 
@@ -105,10 +105,10 @@ export class StorageWorkers {
   readonly #labelStamps: Int32Array
   #stopping = false
   #log: Promise<ReadableLog> | null = null
-  /** Newest epoch any shard has seen, in snapshots or in the log. */
+  /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
   publisher = 0
   readonly replay: ReplayProgress
-  /** Number of restarts of workers that had ended. */
+  /** The number of times a crashed worker was restarted. */
   restarts = 0
   /** Records that shards have skipped, because the log was damaged. */
   recordsLost = 0
@@ -139,12 +139,12 @@ export class StorageWorkers {
     return this.#running.length
   }
 
-  /** A worker's answers about labels hold for as long as this number stays the same. */
+  /** A version number of a worker's labels. Cached responses about labels are valid while it stays the same. */
   labelStamp(worker: number): number {
     return Atomics.load(this.#labelStamps, worker)
   }
 
-  /** Resolves when every shard has replayed its log, which may be opened while the workers load their snapshots. */
+  /** Resolves when every shard has replayed its log. The log is a promise, so that it can open while the workers load snapshots. */
   async start(log: Promise<ReadableLog>): Promise<void> {
     this.#log = log
     await Promise.all(this.#running.map((running) => this.#start(running)))
@@ -185,7 +185,8 @@ export class StorageWorkers {
     let { applied } = held
     this.#options.others?.saved(shard, applied)
     if (end === 0 && this.#options.others !== undefined) {
-      // the servers may be down for long, so the replica continues with the records on this disk; a later start still needs them from the log
+      // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed only up to the
+      // snapshot, because the next start needs these records again.
       await log.trim(shard, applied + 1)
       applied = await this.#recall(running, held, shard, applied, () => !isHere())
       if (!isHere()) return
@@ -228,7 +229,10 @@ export class StorageWorkers {
     return this.#workerOf(shard).shards.get(shard)?.state.kind !== 'joining'
   }
 
-  /** Opens one more shard, from its directory or, where `inLog` is given, empty before the first record of that log. Resolves when it has caught up with the log. */
+  /**
+   * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that first offset.
+   * Resolves when the shard has caught up.
+   */
   async hold(shard: number, inLog = 1): Promise<void> {
     const running = this.#workerOf(shard)
     if (running.shards.has(shard)) return
@@ -243,14 +247,14 @@ export class StorageWorkers {
       if (running.shards.get(shard) !== held) return
       held.log = inLog
       held.applied = inLog - 1
-      // the replica lacks the records of earlier logs, which the snapshot at the beginning of this log must say
+      // the skip marks the records of earlier logs as missing, and must precede the snapshot that `replaced` writes
       this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
       this.#send(running, { kind: 'replaced', shard, first: inLog })
     }
     await this.#catchUp(running, shard, opened)
   }
 
-  /** Gives up a shard with all its files, or with all but those of its blocks, because other nodes have it. */
+  /** Removes a shard from this node because other nodes have it. Deletes its files, except for the blocks if `keepsBlocks` is set. */
   async drop(shard: number, keepsBlocks = false): Promise<void> {
     const running = this.#workerOf(shard)
     const held = running.shards.get(shard)
@@ -271,7 +275,10 @@ export class StorageWorkers {
     if (offset >= (held.replay?.end ?? Infinity)) endReplay(held)
   }
 
-  /** Determines where a replica in a hive continues if its log does not, and follows the log from there. @param offset of the replica's last record. */
+  /**
+   * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log from there.
+   * @param offset that of the replica's last record.
+   */
   async #join(running: Running, log: ReadableLog, shard: number, offset: number): Promise<void> {
     const held = running.shards.get(shard)
     if (held === undefined) return
@@ -291,7 +298,10 @@ export class StorageWorkers {
     this.#follow(running, log, shard, position.offset + 1)
   }
 
-  /** Applies records that a replica had received earlier, and that the servers have lost or cannot deliver. Resolves with the offset of the replica's last record after that. */
+  /**
+   * Replays the received records that this node keeps on its disk, for when NATS has lost them or is down. Resolves with the offset of the
+   * replica's last record.
+   */
   async #recall(running: Running, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     held.replay = { end: Infinity, done }
@@ -307,7 +317,10 @@ export class StorageWorkers {
     return replayed.then(() => offset)
   }
 
-  /** Hands records to the worker. Those that the log has lost are skipped and reported, and the rest is served. */
+  /**
+   * Follows a shard's log and forwards its records to the worker. At a gap, a replica in a hive recovers from other nodes if it can.
+   * Otherwise the lost records are skipped, and the shard continues after them.
+   */
   #follow(running: Running, log: ReadableLog, shard: number, from: number): void {
     const { worker, outbox } = running
     const held = running.shards.get(shard)!
@@ -368,7 +381,7 @@ export class StorageWorkers {
     else running.outbox.add({ shard, ...record }, replay !== null && record.offset < replay.end)
   }
 
-  /** Has all records applied that these shards have received. */
+  /** Sends the deferred records of these shards to their workers now. */
   hurry(shards: readonly number[]): void {
     for (const shard of shards) this.#workerOf(shard).outbox.hurry(shard)
   }
@@ -454,7 +467,7 @@ export class StorageWorkers {
   }
 
   /**
-   * Asks one worker, about all series it has or about those of some shards. The signal makes the worker stop within its next check.
+   * Sends a request to one worker, for all its series or only those of `shards`. The signal stops the worker at its next check.
    * @param transfer buffers of the request that are transferred to the worker.
    */
   request<Q, A>(
@@ -467,21 +480,21 @@ export class StorageWorkers {
   ): Promise<A> {
     const running = this.#running[worker]!
     if (running.worker === null) return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
-    // requests that name shards read their samples, or need the series that their records announce
+    // the request may need samples or series from records that are still deferred
     if (shards !== null) this.hurry(shards)
     return this.#requests.add(worker, signal, (id, slot) => this.#send(running, { kind: 'request', id, slot, op, body, shards }, transfer))
   }
 
-  /** Asks the worker that has a shard. */
+  /** Sends a request to the worker that owns a shard. */
   requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A> {
     this.hurry([shard])
     return this.request(this.#workerOf(shard).index, operation, request)
   }
 
-  /** Asks every worker; the responses in worker order. */
+  /** Sends a request to every worker. The responses are in the order of the workers. */
   readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal) => this.requestAbout(null, operation, request, signal)
 
-  /** Asks every worker about the series of some shards; null: of all. */
+  /** Like `requestAll`, but only for the series of some shards; null means all. */
   requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {
     return Promise.all(this.#running.map(({ index }) => this.request(index, operation, request, signal, shards)))
   }

@@ -1,17 +1,18 @@
-// The missing parts of a response. In a hive, nodes with samples may be unavailable: a caller that passes a `Gaps` gets all readable samples, and a description of the missing ones.
+// Collects what is missing from a response in a hive, and turns it into warnings. A caller that passes a `Gaps` to a request gets the
+// samples that can be read, rather than an error, when some replicas are down or behind.
 import { largest, smallest } from '../../../src/base/extremes.ts'
 
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
   startMs: number
-  /** Whether a shard is left out if its replica lacks a part of the range, because values that are calculated over the whole range would be wrong. */
+  /** Whether to omit a shard whose replica lacks part of the range, because values computed over the whole range would be wrong. */
   needsWholeRange?: boolean
 }>
 
 export class Gaps {
   readonly startMs: number
   readonly needsWholeRange: boolean
-  /** Number of all shards. */
+  /** The total number of shards. */
   shards = 0
   readonly #unread = new Set<number>()
   /** By shard: samples before this time may be missing. */
@@ -36,22 +37,24 @@ export class Gaps {
     if (untilMs > this.startMs) this.#until.set(shard, untilMs)
   }
 
-  /** Records since this time may be missing. That concerns any range, because writers may send old samples. */
+  /** Records written since this time may be missing. This affects any range, because writers may send old samples. */
   lacksSince(shard: number, fromMs: number): void {
     this.#from.set(shard, fromMs)
   }
 
-  /** The servers have lost the log of the shard: any sample may be missing until the log continues. */
+  /** NATS has lost the shard's log, so any sample may be missing until a log is in use again. */
   lacksLog(shard: number): void {
     this.#logLost.add(shard)
   }
 
-  /** Nodes have crashed, and cannot ask the servers for the last records that they received. */
+  /**
+   * The newest records may be missing: their writer and the node that acked them may both have crashed, and NATS has not responded since.
+   */
   lacksNewest(shard: number): void {
     this.#forgotten.add(shard)
   }
 
-  /** The replica has yet to receive records that wait on the disks of their writers. */
+  /** The replica has not yet received records that their writers have spooled. */
   lacksSpooled(shard: number): void {
     this.#spooled.add(shard)
   }
@@ -60,7 +63,7 @@ export class Gaps {
     return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#spooled.size === 0
   }
 
-  /** What is missing, a sentence for each reason. */
+  /** Describes what is missing, with one warning for each reason. */
   warnings(): string[] {
     const share = (size: number): string => `${size} of ${this.shards} shards`
     const texts: string[] = []

@@ -1,9 +1,9 @@
-// A record has floats and native histograms apart, but the samples of one series have to be appended in the order of their times: a histogram series
-// ends with a float, its staleness marker, and a histogram that is appended after the marker would be refused.
+// Interleaves the floats and native histograms of a batch, which are stored separately, so that each series is appended in time order. This
+// matters because a histogram series ends with a float, its staleness marker, and older histograms would be rejected after it.
 
 type Timed = Readonly<{ timeMs: number }>
 
-/** The histograms of a batch that are still to be appended while its floats are walked through. */
+/** Tracks which histograms of a batch are still to be appended while the caller iterates over its floats. */
 export class HistogramOrder {
   readonly #histograms: readonly Timed[]
   /** By series, the index of the next histogram. */

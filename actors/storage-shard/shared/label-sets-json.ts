@@ -1,3 +1,4 @@
+// Writes the list of series for /api/v1/series. Both storage workers and the main thread produce this response.
 import type { JsonBytes } from '../../../src/model/json-bytes.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 

@@ -1,5 +1,5 @@
-// The operations of storage workers, with the types of each one's request and answer, which are plain data. The handlers are in
-// ../worker/requests.ts and in actors/query/worker-query.ts.
+// The operations that storage workers serve, with their request and response types. These are plain data, because they cross threads and
+// nodes. The handlers are in ../worker/requests.ts and actors/query/worker-query.ts.
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
 import type { Labels } from '../../../src/model/labels.ts'
@@ -33,10 +33,13 @@ export type ListResponse = Readonly<{
   truncated: boolean
   warnings: readonly string[]
   infos: readonly string[]
-  /** For which other ranges the response holds; null: for none. */
+  /** The other time ranges for which the response is valid, so that it can be cached; null if there are none. */
   holds: Holds | null
 }>
-/** The response is the same for other ranges, startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the worker's stamp is the same. */
+/**
+ * A response is valid for every range with startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the worker's label stamp
+ * equals `stamp`.
+ */
 export type Holds = Readonly<{ stamp: number; startAfter: number; startUntil: number; endFrom: number; endBefore: number }>
 export type LatestResponse = Readonly<{
   labels: readonly Labels[]
@@ -45,7 +48,7 @@ export type LatestResponse = Readonly<{
   histograms: readonly (Histogram | null)[] | null
 }>
 export type RangeRequest = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
-/** `samplesMax` 0 = no limit. */
+/** The request fails with TOO_LARGE if more than `samplesMax` samples match. Infinity means no limit. */
 export type SamplesRequest = RangeRequest & Readonly<{ samplesMax: number }>
 export type SeriesColumns = Readonly<{
   labels: Labels
@@ -67,11 +70,11 @@ export interface Operation<Q, A> {
   readonly shape?: (request: Q) => A
 }
 
-/** All that have series: the storage workers of this node, or those of all nodes of a hive. */
+/** Everything that stores series: the storage workers of this node, or those of all nodes of a hive. */
 export interface SeriesHolders {
   /**
-   * Asks all workers or nodes. Each series is in only one of the responses. Series without a response are noted in `gaps`. Without `gaps`, or if there is no response
-   * at all, throws PromhiveError UNAVAILABLE.
+   * Sends a request to all workers or nodes. Each series is in only one of the responses. Shards that cannot be read are noted in `gaps`.
+   * If `gaps` is not given, or if nobody responds, such a failure throws UNAVAILABLE.
    */
   requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
 }
@@ -100,39 +103,43 @@ export const operations = {
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   status: operation<null, WorkerStatus>('status'),
   cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
-  /** For shards whose replicas began in the middle of the log: time before which samples may be missing, ms. */
+  /** For each replica that has skipped records of the log: the time in ms before which samples may be missing. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
   /** meta.json of every block. */
   blocks: operation<null, readonly Readonly<Record<string, unknown>>[]>('blocks'),
   resizeExemplars: operation<Readonly<{ capacity: number }>, null>('resizeExemplars'),
   setBlockOptions: operation<BlockOptions, null>('setBlockOptions'),
-  /** Creates hard links of the blocks, and writes the head as blocks unless it is skipped, in a separate directory. */
+  /** Makes a TSDB snapshot in a directory: hard-links the blocks, and writes the head as a block unless `skipHead` is set. */
   snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
-  /** Hard links to the files of a shard and its blocks in a directory, as a start after a crash would find them. */
+  /** Hard-links a shard's files and blocks into a directory, in the state that a restart after a crash would find. */
   linkShard: operation<Readonly<{ shard: number; directory: string }>, readonly CopiedFile[]>('linkShard'),
-  /** Shows records to queries before the log delivers them. False: there is no replica, or it lacks a record that `after` names, and nothing was done. */
+  /**
+   * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the worker does not have the
+   * shard or lacks a record listed in `after`.
+   */
   showEarly: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>, boolean>('showEarly'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
-  /** The time range of the samples after a record of a shard's log. */
+  /** The time range of the samples that a shard received after the given offset. */
   since: operation<Readonly<{ shard: number; offset: number }>, Readonly<{ fromMs: number; toMs: number }>>('since'),
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
   save: operation<Readonly<{ shard: number }>, boolean>('save'),
+  /** Periodic upkeep: reloads blocks, retries tombstones and starts compaction. Returns what retention and uploads need to know. */
   maintain: operation<null, MaintainResponse>('maintain'),
-  /** Extra copies, one block a window, for tools that reject overlapping blocks. */
+  /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */
   writeWholeBlocks: operation<Readonly<{ directory: string; plan: WholeBlockPlan }>, null>('writeWholeBlocks'),
-  /** Writes all samples that some shards have in the head to a directory, as one block for each shard, unless it exists. Returns the names of these blocks. */
+  /** Writes the head of each given shard as a block to a directory, unless that block exists. Returns the names of the blocks. */
   writeHeads: operation<Readonly<{ directory: string; shards: readonly number[] }>, readonly string[]>('writeHeads'),
   /**
-   * For the bucket of a hive: writes the samples of the given shards in [startMs, endMs) as a block to a directory, including those that are not in blocks yet. Returns
-   * the name of the block; null if there are no samples.
+   * For a hive's upload: writes the samples of the given shards in [startMs, endMs), from both head and blocks, as one block to a
+   * directory. Returns the name of the block; null if there are no samples.
    */
   writeWindow: operation<Readonly<{ directory: string; startMs: number; endMs: number }>, string | null>('writeWindow'),
   dropBlocks: operation<Readonly<{ beyondTime: readonly string[]; beyondSize: readonly string[] }>, null>('dropBlocks'),
   cleanTombstones: operation<null, null>('cleanTombstones'),
 } as const
 
-/** Shards write their last snapshots, and the worker does nothing more. */
+/** Makes the worker write a last snapshot of each shard and stop working. */
 export const closeWorker = operation<null, null>('close')
 
 export type Operations = typeof operations

@@ -1,8 +1,8 @@
-// The list of a record's rejected samples, which a shard writes and the appender reads.
+// Encodes the rejected samples of a record as 32-bit words. A shard writes this list into its ack, and the appender reads it.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { outcome } from '../../../src/tsdb/head/head.ts'
 
-/** Outcomes of floats whose time had another value already: a float, or a histogram. The usual outcomes go up to 5. */
+/** Codes for a float whose timestamp already has a different float, or a histogram. They lie above the head's outcomes, 0 to 5. */
 export const refusedBesideFloat = 16
 export const refusedBesideHistogram = 17
 /** Outcome of samples whose ref was not announced to this replica. */
@@ -24,12 +24,12 @@ export function refuseDuplicate(
   refusals.push(index, code, detailBits[0]!, detailBits[1]!, low, high, bits[index * 2]!, bits[index * 2 + 1]!)
 }
 
-/** Why a sample was refused. `existing`: the value that its time had already; null: a histogram, or not known. */
+/** Why a sample was rejected. `existing` is the value already stored at its timestamp; null if that is a histogram or unknown. */
 export type Refusal = Readonly<{ outcome: number; duplicate: Readonly<{ timeMs: number; existing: number | null; given: number }> | null }>
 
 /**
- * Calls `each` for every rejected sample. The array contains an index and an outcome for each. If there was already another value with the same time, the outcome is 16, or 17
- * if that value is a histogram, and the bits of the time, of the existing value and of the new value follow.
+ * Calls `each` for every rejected sample. An entry is the sample's index and an outcome. After `refusedBesideFloat` and
+ * `refusedBesideHistogram`, three doubles follow: the timestamp, the existing value and the new value.
  */
 export function readRefusals(refusals: Uint32Array, each: (index: number, outcome: number, why: () => Refusal) => void): void {
   const double = (at: number): number => {

@@ -1,4 +1,5 @@
-// The files of one shard: `‹data›/promhive/shards/‹shard›/snapshot-‹applied offset›`, `chunks/` and `deletions`. Two snapshots are kept; a damaged one is skipped.
+// Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`), `chunks/` and
+// `deletions`. Two snapshots are kept, so that a start can fall back to the older one if the newer one is damaged.
 import { crc32 } from '../../../src/base/crc32.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { freeColumn } from '../../../src/base/short-lived-columns.ts'
@@ -33,7 +34,7 @@ export function newestSnapshotOffset(disk: Disk, dataDirectory: string, shard: n
   return Number(snapshotNames(disk, shardDirectory(dataDirectory, shard))[0]?.slice(prefix.length) ?? 0)
 }
 
-/** Snapshots that a start has renamed because it could not read them, newest first. */
+/** The snapshots that were renamed at startup because they could not be read, newest first. */
 export function setAsideNames(disk: Disk, dataDirectory: string, shard: number): string[] {
   return disk
     .list(shardDirectory(dataDirectory, shard))
@@ -49,7 +50,7 @@ export function takeBackSnapshot(disk: Disk, dataDirectory: string, shard: numbe
   disk.syncDirectory(directory)
 }
 
-/** Memory that files are read into, one after the other: each one overwrites the one before. */
+/** A reusable buffer for reading whole files. Each read overwrites the result of the previous one. */
 export class FileBuffer {
   #bytes = new Uint8Array(0)
 
@@ -66,7 +67,10 @@ export class FileBuffer {
   }
 }
 
-/** Number of series and full chunks in the newest snapshots of some shards, to reserve memory once. Not checked, but limited by the size of the files. */
+/**
+ * The number of series and full chunks in the newest snapshots of some shards, for reserving memory up front. Checksums are not verified
+ * here, so the numbers are capped by what the files could hold.
+ */
 export function snapshotSizes(disk: Disk, dataDirectory: string, shards: readonly number[]): { series: number; chunks: number } {
   const sum = { series: 0, chunks: 0 }
   const head = new Uint8Array(snapshotHeadBytes)
@@ -91,7 +95,7 @@ export function snapshotSizes(disk: Disk, dataDirectory: string, shards: readonl
   return sum
 }
 
-/** Least bytes that a series (its hash), and a full chunk, take in a snapshot. */
+/** The minimum size in a snapshot of a series (its hash) and of a full chunk. */
 const seriesBytesMin = 4
 const chunkBytesMin = 1
 
@@ -99,8 +103,8 @@ const chunkBytesMin = 1
 export type LoadedSnapshot = Readonly<{ state: ShardState; series: number }>
 
 /**
- * Like `readSnapshot`, for the owner of the directory, which is created if it is missing: damaged snapshots are renamed to `damaged-…`, incomplete ones
- * removed.
+ * Like `readSnapshot`, but for the owner of the directory: creates it if it is missing, renames damaged snapshots to `damaged-…`, and
+ * removes incomplete ones.
  */
 export function loadSnapshot(
   disk: Disk,
@@ -123,8 +127,8 @@ export function loadSnapshot(
 }
 
 /**
- * Adds the series of the newest undamaged snapshot to the head and returns its state; null if there is none, because the log then contains everything.
- * `onDamaged` is called for each snapshot that is skipped; nothing in the directory is changed. `names` replaces the snapshots that are tried.
+ * Adds the series of the newest undamaged snapshot to the head and returns its state. Returns null if there is none, in which case the log
+ * is replayed from its start. Changes no file, and calls `onDamaged` for each skipped snapshot. `names` overrides which are tried.
  */
 export function readSnapshot(
   disk: Disk,
@@ -164,7 +168,10 @@ export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: n
   }
 }
 
-/** Hard-links the newest snapshot and the chunks into `directory`/shard: files are replaced, never changed. Returns them with their sizes. */
+/**
+ * Hard-links the newest snapshot, `deletions` and the chunks into `directory`/shard, and returns them with their sizes. Links are safe
+ * because these files are replaced, never modified.
+ */
 export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
   const from = shardDirectory(dataDirectory, shard)
   disk.makeDirectory(`${directory}/shard/chunks`)
@@ -203,8 +210,8 @@ export function removeShardFiles(disk: Disk, dataDirectory: string, shard: numbe
 export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes: number }>
 
 /**
- * Writes a durable snapshot of the shard's state at the first step, then removes all but the two newest. The caller must cancel the
- * snapshot when anything is removed from the shard between the steps.
+ * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The caller must cancel
+ * it if anything is removed from the shard between two steps.
  */
 export function* writeSnapshot(
   disk: Disk,

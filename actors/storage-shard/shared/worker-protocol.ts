@@ -1,4 +1,5 @@
-// Messages between the main thread and a storage worker. The worker gets records in the order of the log, and sends responses and progress.
+// The setup of a storage worker, and its messages to and from the main thread. The worker gets records in log order and requests, and sends
+// back acks and responses.
 import type { ErrorCode } from '../../../src/base/errors.ts'
 import type { FloatEncoding } from '../../../src/tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
@@ -13,7 +14,7 @@ export type WorkerSetup = Readonly<{
   shardsTotal: number
   samplesPerChunk: number
   chunkRangeMs: number
-  /** For agents, which only pass samples on. */
+  /** Whether full chunks are discarded. Set in agent mode, which only forwards samples. */
   forgetsChunks?: boolean
   /** Largest size of a file of chunks in a block. */
   blockSegmentBytesMax: number
@@ -23,15 +24,18 @@ export type WorkerSetup = Readonly<{
   headSegmentBytes?: number
   exemplarsMax: number
   snapshotEveryMs: number
-  /** If replaying a shard's log would take longer than this, in µs, the shard may get a snapshot before its scheduled time. */
+  /** A shard may get an early snapshot once replaying its log would take longer than this, in µs. */
   snapshotTailUs: number
-  /** After this time without records, a shard gets this snapshot sooner. */
+  /** After this time without records or new series, a shard may get an early snapshot (see ../worker/snapshot-schedule.ts). */
   snapshotQuietMs: number
   /** Long work pauses after this time for records and requests; 0: after every step. */
   sliceMs: number
-  /** Int32 per slot: not 0 = the request with this slot is no longer wanted. */
+  /** One Int32 per request slot, which is nonzero if that request is cancelled. */
   cancelFlags: SharedArrayBuffer
-  /** Int32 per worker, which changes whenever the worker may have got or lost a label, or when its head or blocks cover other times. */
+  /**
+   * One Int32 per worker, which invalidates cached label responses. It changes when the worker's labels may have changed, or when its head
+   * or blocks cover other times.
+   */
   labelStamps: SharedArrayBuffer
   blocks: BlockOptions
 }>
@@ -45,17 +49,17 @@ export type BlockOptions = Readonly<{
   maxBlockMs: number
   /** Whether blocks that overlap are merged. */
   mergeOverlapping: boolean
-  /** File that lists the blocks which were uploaded: the others are not compacted yet. '' = none. */
+  /** A file that lists the uploaded blocks; compaction of the others waits. '' = none. */
   uploadsFile?: string
   /** Encoding of floats in new blocks; default: `xor`. */
   floatEncoding?: FloatEncoding
-  /** Blocks have native histograms in the encodings with start times. Default: only where start times are known. */
+  /** Whether native histograms always use the encodings with start times. Default: only where start times are known. */
   histogramStarts?: boolean
 }>
 
-/** A block, as retention looks at it. */
+/** What retention needs to know about a block. */
 export type BlockSize = Readonly<{ meta: BlockMeta; sizeBytes: number }>
-/** `fromMs`: start of the oldest window that the shard has not cut yet; Infinity if it has no samples in the head. `newestMs`: time of its newest sample ever. */
+/** `fromMs` is the start of the shard's oldest uncut window; Infinity if its head is empty. `newestMs` is the time of its newest sample. */
 export type HeadState = Readonly<{ shard: number; fromMs: number; newestMs: number }>
 export type MaintainResponse = Readonly<{
   heads: readonly HeadState[]
@@ -64,7 +68,7 @@ export type MaintainResponse = Readonly<{
   series: number
   /** Stale series that can be written to separate blocks. */
   staleSeries: number
-  /** A window of a shard will have passed within the next minutes. */
+  /** Whether some shard will cut a block within about ten minutes. */
   cutIsNear: boolean
 }>
 
@@ -78,20 +82,25 @@ export type ToWorker =
   | Readonly<{ kind: 'regressed'; shard: number; last: number }>
   /** A new log has replaced the one before: it begins at offset `first`, after all records that the shard has now. */
   | Readonly<{ kind: 'replaced'; shard: number; first: number }>
-  /** Everything the log held at start has been sent. */
+  /** The replay is over: all records that the log had at startup have been sent. */
   | Readonly<{ kind: 'caughtUp'; shard: number }>
-  /** `shards`: the request is only about their series; null: about all. */
+  /** `shards` limits the request to the series of these shards; null means all. */
   | Readonly<{ kind: 'request'; id: number; slot: number; op: string; body: unknown; shards: readonly number[] | null }>
   /** Opens one more shard from its directory. */
   | Readonly<{ kind: 'adopt'; shard: number }>
-  /** Drops a shard with all its files. `keepsBlocks`: except its blocks, because a new replica replaces this one and has most of them, too. */
+  /** Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and can reuse them. */
   | Readonly<{ kind: 'abandon'; shard: number; keepsBlocks: boolean }>
 
 export type FromWorker =
-  /** The shard's snapshot is loaded: its log, which begins at `log`, is to be replayed after `applied`. `publisher` is the newest epoch in the snapshot. */
+  /**
+   * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of that log, and
+   * `publisher` the newest epoch in the snapshot.
+   */
   | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; publisher: number }>
   | Readonly<{ kind: 'abandoned'; shard: number }>
-  /** `offsets`: shard, offset and publisher of each applied record, in turn. `refusals`: by index of the record in `offsets`. */
+  /**
+   * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.
+   */
   | Readonly<{ kind: 'applied'; offsets: Float64Array; refusals: ReadonlyMap<number, Uint32Array> | null }>
   /** A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more. */
   | Readonly<{ kind: 'snapshot'; shard: number; applied: number; trimBefore: number }>
@@ -99,7 +108,7 @@ export type FromWorker =
   | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
   | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>
 
-/** Numbers of a worker that /metrics and /status show; sums over workers are made on the main thread. */
+/** A worker's statistics for /metrics and /status. The main thread adds them up over all workers. */
 export type WorkerStatus = Readonly<{
   series: number
   seriesCreated: number

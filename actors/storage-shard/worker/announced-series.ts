@@ -1,4 +1,5 @@
-// For readers that begin in the middle of a log: all series that a shard's publishers have announced so far, with the time of each one's newest sample.
+// Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as records. A reader that
+// starts in the middle of the log, such as remote write, needs them because it has missed the announcements.
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../remote-write/announced.ts'

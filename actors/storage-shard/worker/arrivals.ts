@@ -1,5 +1,5 @@
-// Stores the age of the oldest samples that a shard received after each record of its log. A replica whose log was replaced writes the samples that only it may
-// have to the new log, and some of these may have arrived days late.
+// Tracks, for any offset of a shard's log, the oldest sample that has arrived since. When a log is replaced, a replica resends the samples
+// that only it may have. Some of them may have arrived days late, so it needs this to know how far back to read.
 
 const roundMs = 10_000
 const entriesMax = 2_000
@@ -9,7 +9,10 @@ export type ArrivalState = Readonly<{ from: number; offsets: readonly number[]; 
 export class Arrivals {
   /** Offset up to which nothing is known. */
   #from: number
-  /** Offsets of records, with the time of each one's oldest sample; both increase. A record is omitted if a later one has an equally old sample. */
+  /**
+   * Offsets of records, and the time of each one's oldest sample. Both increase, because a record is dropped from the list when a later one
+   * has a sample that is at least as old.
+   */
   readonly #offsets: number[]
   readonly #oldestMs: number[]
 

@@ -1,5 +1,5 @@
-// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples, in steps between records and requests. Retention, which removes
-// old blocks, is decided for all workers together (src/server/storage/maintenance.ts).
+// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples, in steps between records and requests.
+// Retention, which removes old blocks, is decided for all workers together (src/server/storage/maintenance.ts).
 import type { Logger } from '../../../src/base/logger.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { stepsWhile, type Steps } from '../../../src/base/steps.ts'

@@ -1,9 +1,10 @@
-// Writes samples of the head to blocks, in steps: first the oldest window that has passed, then out-of-order samples, with one block per window.
+// Cuts blocks: writes samples of the head to disk as blocks, in short steps. A window is the time range of one block, and has passed when
+// it is too old to get in-order samples. Its samples are written first, then late (out-of-order) ones, in one block per window.
 //
 //   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
 //
-// Only deletions change samples in a window that has passed: after a deletion, the block is written again from the beginning. A block's name is derived from its window,
-// so if a cut is repeated after a crash, its block is found to exist, or to have been compacted into another one.
+// Only deletions can change a passed window, so the block is started over after a deletion. A block's name is derived from its window. A
+// cut that is repeated after a crash thus finds that its block exists, or has been compacted into another one.
 import { largest, smallest } from '../../../src/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
@@ -23,7 +24,7 @@ import type { BlockMetrics } from './block-metrics.ts'
 import { seriesByLabels } from './series-by-labels.ts'
 import type { Shard } from './shard.ts'
 
-/** Generation of the shards, named in the blocks that they cut. Another number of shards is another generation. */
+/** Identifies the sharding scheme in the metadata of blocks. A different number of shards would be a new generation. */
 export const generation = 1
 
 /** Series written between two pauses. */
@@ -52,12 +53,12 @@ export class BlockCut {
     this.#segmentBytesMax = segmentBytesMax
   }
 
-  /** Chunks as a block has them: full, and as small as possible. */
+  /** Joins chunks into full ones, encoded as compactly as possible, for a block. */
   #packed(head: Head, chunks: readonly ChunkData[]): ChunkData[] {
     return joinChunks(chunks, head.options.samplesPerChunk, true, this.floats)
   }
 
-  /** The same for chunks of the head, with their start times, which the head keeps elsewhere. */
+  /** Like `#packed`, but also adds the start times, which the head stores outside its chunks. */
   #completed(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
     const needsStarts = this.histogramStarts && chunks.some(({ encoding }) => encoding !== chunkEncoding.xor)
     if (!needsStarts && !head.starts.has(series)) return this.#packed(head, chunks)
@@ -73,8 +74,8 @@ export class BlockCut {
   }
 
   /**
-   * Writes the shard's oldest window, and late samples, to blocks. `present` returns whether a block need not be written; `written` is called when one is
-   * visible. Then both are dropped from the head.
+   * Writes the shard's oldest window and its late samples to blocks, and drops them from the head. `present` returns whether a block
+   * already exists, and `written` is called when a new one is visible.
    */
   *oldestWindow(
     shard: Shard,
@@ -110,8 +111,8 @@ export class BlockCut {
   }
 
   /**
-   * Writes the series in the shard's `retiring` to blocks, one per window, and drops them from the head, except for those that are announced again in the
-   * meantime. `offset` is that of the record that requested this.
+   * Writes the series in the shard's `retiring` to blocks, one per window. Then drops them from the head, except for those that were
+   * announced again meanwhile. `offset` is that of the record that requested this.
    */
   *staleSeries(
     shard: Shard,
@@ -153,8 +154,8 @@ export class BlockCut {
   }
 
   /**
-   * Writes all head samples of some shards as one block to another directory, for snapshots, which need no block per shard. The block may or may not contain
-   * samples that arrive in the meantime. If the block exists, it is not written again. Returns its name; null if there are no samples.
+   * Writes all head samples of some shards as one block to another directory, unless the block exists. Samples that arrive meanwhile may or
+   * may not be included. Returns the block's name; null if there are no samples.
    */
   *whole(shards: readonly Shard[], directory: string): Steps<string | null> {
     const [first] = shards
@@ -186,8 +187,8 @@ export class BlockCut {
   }
 
   /**
-   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it exists. Like blocks of late samples, they may
-   * overlap other blocks and the head. Returns their names.
+   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it exists. Like blocks of
+   * late samples, they may overlap other blocks and the head. Returns their names.
    */
   *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
     const { head } = shard
@@ -291,12 +292,12 @@ export class BlockCut {
   }
 }
 
-/** A number that changes with every deletion, and when series leave the head: lists of series and samples that were read before are then out of date. */
+/** A number that changes with every deletion, and when series leave the head. Series and samples read before that are out of date. */
 function versionOf(shards: readonly Shard[]): number {
   return shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
 }
 
-/** Removes an unfinished block. Files that cannot be removed now go at the next start, or when the block is written again. */
+/** Removes an unfinished block. Files that cannot be removed now are removed at the next start, or when the block is written again. */
 function abort(writer: BlockWriter): void {
   try {
     writer.abort()

@@ -1,11 +1,11 @@
-// Writes the deletions in the log to blocks, as tombstones. A deletion is a record like any other: it is durable before it is acknowledged. If a crash
-// prevents the tombstones, they are written when the log is replayed. Blocks that already have a deletion must not get it again, because it would also hide samples
-// that were appended after it. So ‹data›/promhive/shards/‹shard›/deletions contains the record up to which the blocks have all deletions.
+// Applies the deletions in a shard's log to its blocks, as tombstones. If a crash comes first, the replay of the log writes them. A block
+// must not get the same deletion twice, because that would also hide samples appended after it. So the file
+// ‹data›/promhive/shards/‹shard›/deletions stores the first offset whose deletions the blocks may lack.
 //
 //   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletions: n + 1
 //
-// If the file were written before such a cut, a replay could cut a block with samples that n deletes, although the file says that all blocks have this deletion.
-// For blocks that were cut since the start, the last record in them is known.
+// The file must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the deletion. Blocks
+// cut since startup do not depend on the file, because the offset of their last record is known.
 import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
@@ -22,11 +22,11 @@ export type BlockDeletionsDependencies = Readonly<{
   dataDirectory: string
   log: Logger
   blocks: Pick<WorkerBlocks, 'of'>
-  /** Whether there are pending cuts because of earlier records. */
+  /** Whether samples of earlier records are still waiting to be cut into blocks. */
   hasCutsAhead: (shard: number) => boolean
 }>
 
-/** Deletions of one record. `isNew`: blocks from before the start may lack them. `isWritten`: their tombstones are durable. */
+/** The deletions of one record. `isNew`: blocks from before startup may lack them. `isWritten`: their tombstones are durable. */
 type Waiting = { readonly offset: number; readonly deletions: readonly BatchDeletion[]; readonly isNew: boolean; isWritten: boolean }
 
 const progressShape = object({ offset: count, check: integer })
@@ -37,7 +37,7 @@ export class BlockDeletions {
   readonly #cutAt = new WeakMap<BlockReader, number>()
   /** By shard: the first offset whose deletions the blocks may lack. */
   readonly #done = new Map<number, number>()
-  /** By shard: deletions that its file does not cover yet, in order. Queries do not see the deleted samples any more. */
+  /** By shard: the deletions that its `deletions` file does not cover yet, in order. They are already hidden from queries. */
   readonly #waiting = new Map<number, Waiting[]>()
 
   filesDamaged = 0
@@ -46,7 +46,7 @@ export class BlockDeletions {
     this.#deps = deps
   }
 
-  /** A block was cut that has the samples of all records up to `offset`. */
+  /** Notes that a newly cut block reflects all records up to `offset`. */
   wasCut(block: BlockReader, offset: number): void {
     this.#cutAt.set(block, offset)
   }
@@ -64,7 +64,7 @@ export class BlockDeletions {
     return [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
   }
 
-  /** Writes tombstones that could not be written before. True where nothing is left to do. */
+  /** Writes outstanding tombstones and updates the `deletions` file. Returns true if nothing is left to do. */
   retry(shard: number): boolean {
     const waiting = this.#waiting.get(shard)
     if (waiting === undefined) return true
@@ -87,7 +87,7 @@ export class BlockDeletions {
     return true
   }
 
-  /** The log has lost its end: new records get the offsets after `last`, and are newer than all records in blocks. */
+  /** Called when the log has lost its tail. New records reuse the offsets after `last`, but must count as newer than all blocks. */
   regress(shard: number, last: number): void {
     for (const block of this.#deps.blocks.of(shard)) if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
     this.#waiting.delete(shard)
@@ -111,7 +111,7 @@ export class BlockDeletions {
     return failure
   }
 
-  /** Returns an error if another attempt may succeed, else null. A block that is damaged or deleted is not served, so it needs no tombstones. */
+  /** Returns the error if a retry may succeed, else null. A damaged or deleted block is not served, so it needs no tombstones. */
   #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): unknown {
     if (endMs < block.meta.minTime || startMs >= block.meta.maxTime) return null
     try {

@@ -1,4 +1,4 @@
-// What a storage worker counts about its blocks, under Prometheus' names.
+// A storage worker's metrics about blocks, cuts and compactions, under Prometheus' names.
 import { HistogramMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../../src/base/metrics.ts'
 import { sampleCount } from '../../../src/tsdb/chunks/decode.ts'
 import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
@@ -19,7 +19,7 @@ export class BlockMetrics {
   timeRetentions = 0
   sizeRetentions = 0
   staleFailures = 0
-  /** Compactions and cuts that are writing now. */
+  /** The number of compactions and cuts in progress. */
   writing = 0
   readonly duration = new HistogramMetric(
     'prometheus_tsdb_compaction_duration_seconds',
@@ -39,7 +39,7 @@ export class BlockMetrics {
     [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
     [],
   )
-  /** Time that it takes to drop samples from the head which are in a block now. */
+  /** The time it takes to drop samples from the head after they were written to a block. */
   readonly collection = new SummaryMetric(
     'prometheus_tsdb_head_gc_duration_seconds',
     'Runtime of garbage collection in the head block.',
@@ -65,7 +65,7 @@ export class BlockMetrics {
     [],
   )
 
-  /** A chunk goes into a block for the first time. */
+  /** Observes a chunk that is written to a block for the first time. */
   firstCut({ encoding, bytes, minTime, maxTime }: ChunkData): void {
     this.#chunkRange.observe(maxTime - minTime)
     this.#chunkSamples.observe(sampleCount(encoding, bytes))

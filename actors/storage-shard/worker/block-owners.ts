@@ -1,16 +1,17 @@
-// Determines the shard of a block: the one that cut it, or all shards if another program wrote it.
+// Helpers for the ownership and order of blocks. A block belongs to the shard that cut it. A foreign block, such as one that Prometheus
+// wrote, has series of all shards and is managed by shard 0.
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { generation } from './block-cut.ts'
 
-/** End of the newest window that is among the blocks of a shard. */
+/** The end of the newest window that a shard has completely written to a block. */
 export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
   let until = -Infinity
   for (const { meta } of blocks) if (meta.shard?.shard === shard && !isPartOfWindow(meta)) until = Math.max(until, meta.maxTime)
   return until
 }
 
-/** The shard that looks after a block: the first one for blocks of other programs. */
+/** The shard that manages a block; shard 0 for foreign blocks. */
 export function shardOf(meta: BlockMeta): number {
   return isForeign(meta) ? 0 : meta.shard!.shard
 }
@@ -24,7 +25,7 @@ export function byStart({ meta: a }: BlockReader, { meta: b }: BlockReader): num
   return a.minTime - b.minTime || (a.ulid < b.ulid ? -1 : 1)
 }
 
-/** The order in which queries merge blocks: of several samples with the same time, that of the last block counts. */
+/** The order in which queries merge blocks. Of several samples with the same timestamp, that of the last block wins. */
 export function byRank(a: BlockReader, b: BlockReader): number {
   return byPrecedence(b.meta, a.meta)
 }

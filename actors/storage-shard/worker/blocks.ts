@@ -1,5 +1,5 @@
-// The blocks that one storage worker reads: those its shards have cut, and those that other programs left in the data directory. `reload` notices blocks that
-// appear in the directory or disappear from it. The head's samples become blocks in head-cuts.ts, and blocks are merged in block-compaction.ts.
+// The open blocks of one storage worker: those that its shards have cut, and foreign ones that other programs left in the data directory.
+// `reload` detects blocks that were added or removed. head-cuts.ts creates blocks, and block-compaction.ts merges them.
 import type { Logger } from '../../../src/base/logger.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
@@ -88,12 +88,12 @@ export class WorkerBlocks {
     for (const block of this.#blocks.values()) if (shardOf(block.meta) === shard) yield block
   }
 
-  /** The blocks that this worker looks after, oldest first. */
+  /** The blocks that this worker manages, oldest first. */
   inOrder(): BlockReader[] {
     return [...this.#blocks.values()].sort(byStart)
   }
 
-  /** All blocks, with those of other programs that another worker looks after. */
+  /** All blocks, including the foreign ones that another worker manages. */
   all(): BlockReader[] {
     return [...this.#blocks.values(), ...this.#foreign.blocks()]
   }
@@ -115,18 +115,18 @@ export class WorkerBlocks {
     return partsOfShards(this.#parts, shardsTotal, isMeant)
   }
 
-  /** Hides deleted samples in blocks of other programs until the worker that looks after these has written the tombstones. */
+  /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */
   hide(deletions: readonly BatchDeletion[]): void {
     this.#foreign.hide(deletions)
   }
 
-  /** Hard-links the files of a shard's blocks, and of blocks with series of all shards. Returns them with their sizes. */
+  /** Hard-links the files of a shard's blocks and of all foreign blocks. Returns them with their sizes. */
   linkTo(shard: number, directory: string): CopiedFile[] {
     const others = this.all().filter(({ meta }) => isForeign(meta))
     return linkBlocks(this.#disk, new Set([...this.of(shard), ...others]), directory)
   }
 
-  /** Gives up the blocks of a shard, and removes their files unless `keepsFiles`. */
+  /** Closes the blocks of a shard, and deletes their files unless `keepsFiles` is set. */
   abandon(shard: number, keepsFiles: boolean): void {
     for (const block of this.of(shard)) {
       // blocks of other programs have series of other shards, too
@@ -145,12 +145,12 @@ export class WorkerBlocks {
     return this.parts().some((part) => part.minTime <= endMs && part.maxTime >= startMs)
   }
 
-  /** End of the newest window that is already a block of this shard: for a shard whose own state is lost. */
+  /** The end of the newest window that this shard has written to a block. A shard that has lost its snapshot resumes from there. */
   cutUntil(shard: number): number {
     return cutUntil(this.#blocks.values(), shard)
   }
 
-  /** Whether the block is served, or another one that was created from it. A damaged one is renamed, because the head still has its samples. */
+  /** Whether the block, or one compacted from it, is open. A damaged block is renamed, so that it can be written again from the head. */
   isPresent(ulid: string): boolean {
     for (const { meta } of this.#blocks.values()) if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
     const path = `${this.#setup.dataDirectory}/${ulid}`
@@ -235,14 +235,14 @@ export class WorkerBlocks {
     return this.#metrics.families(this.#blocks.size, bytes)
   }
 
-  /** Finds blocks that were added to the directory or removed from it, and the series of foreign blocks if this worker has got or lost a shard. */
+  /** Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains or loses a shard. */
   reload(): void {
     this.#metrics.reloads++
     const present = new Set(blockNames(this.#disk, this.#setup.dataDirectory))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of present) if (!this.#blocks.has(ulid)) this.add(ulid)
     for (const ulid of this.#broken.keys()) if (!present.has(ulid)) this.#broken.delete(ulid)
-    // a crash may have left blocks beside the one they were compacted into
+    // a crash may have left the sources of a compaction next to its result
     const parents = new Set([...this.#blocks.values()].flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
     for (const block of this.#blocks.values()) {
       if (parents.has(block.meta.ulid) || block.meta.compaction.deletable) this.remove(block)
@@ -255,7 +255,7 @@ export class WorkerBlocks {
     if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
   }
 
-  /** Null for a block that cannot be read, except on the first worker, which looks after foreign blocks and reports the error. */
+  /** Reads a block's meta.json. If that fails, only worker 0 attempts a repair and throws; the others return null. */
   #metaOf(path: string): BlockMeta | null {
     try {
       return readMeta(this.#disk, path)

@@ -1,4 +1,5 @@
-// Answers remote reads that accept chunks, which take a tenth of the memory of plain samples.
+// Serves remote reads that accept chunks, which take a tenth of the memory of raw samples. It reads each series from the head and the
+// blocks, encodes it again, and pauses regularly for other work.
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { compareLabels } from '../../../src/model/labels.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
@@ -25,7 +26,7 @@ export function* chunksOf(
       if ((i & 31) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
       set.read(i, columns)
       if (columns.length === 0) continue
-      // encodings with start times are not in the protocol
+      // the remote read protocol has no chunk encodings with start times
       columns.startTimes = null
       const chunks = encodeChunks(columns)
       for (const chunk of chunks) bytes += chunk.bytes.length

@@ -1,5 +1,5 @@
-// Blocks of Prometheus or another program, which contain series of all shards. The worker with the first shard manages them; each worker reads only
-// the series of its own shards from them, so that one worker has all samples of a series, in blocks and in the head.
+// Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The worker with shard 0 manages
+// them. Each worker reads only its own shards' series from them, so that all samples of a series come from one worker.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
@@ -19,7 +19,7 @@ export type ForeignBlocksDependencies = Readonly<{
   beforeClosing: () => void
 }>
 
-/** Foreign blocks that another worker looks after. */
+/** The foreign blocks that this worker reads and another one manages. */
 export class ForeignBlocks {
   readonly #deps: ForeignBlocksDependencies
   readonly #open = new Map<string, Readonly<{ block: BlockReader; deleted: number }>>()
@@ -41,7 +41,7 @@ export class ForeignBlocks {
       const deleted = disk.exists(`${path}/tombstones`) ? disk.stat(`${path}/tombstones`).sizeBytes : 0
       if (known?.deleted === deleted) return false
       const block = BlockReader.open(disk, cache, path)
-      // the worker that looks after the block may remove it at any time
+      // keep the files open, because the managing worker may delete the block at any time
       block.hold()
       this.#close(ulid)
       this.#open.set(ulid, { block, deleted })

@@ -1,5 +1,5 @@
-// Writes samples of the head to blocks: windows that have passed, stale series, and, on request, all samples of a shard. This happens in steps
-// between records and requests.
+// Runs the background jobs that write head samples to blocks: for windows that have passed, for stale series and, on request, for whole
+// heads. This file starts, retries and cancels the jobs; block-cut.ts does the writing.
 import type { Logger } from '../../../src/base/logger.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import type { Steps } from '../../../src/base/steps.ts'
@@ -17,7 +17,7 @@ import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
 
 /** The wait before a failed cut is tried again, for example because the disk was full. */
 const cutRetryMs = 60_000
-/** If more windows than this are waiting, the cut is completed immediately, which limits the memory. */
+/** If the head spans more windows than this, the cut is finished synchronously, to limit memory. */
 const windowsBehindMax = 4
 
 export type HeadCutsDependencies = Readonly<{
@@ -84,13 +84,13 @@ export class HeadCuts {
   }
 
   /**
-   * Begins to write the series that were stale at record `offset` to separate blocks, and to drop them from the head. In a replay, the cut is complete when
-   * this returns, so that later records have the same results as originally.
+   * Starts writing the series that were stale at record `offset` to separate blocks, and dropping them from the head. During a replay this
+   * is synchronous, so that later records have the same results as they had originally.
    */
   startStaleCut(shard: Shard, offset: number, replaying: boolean): void {
     const name = `stale cut ${shard.id}`
     if (this.#deps.jobs.has(name)) return
-    // the current cut has a list of series numbers, which may belong to other series after this one
+    // a running cut holds series numbers, which may be reused once the stale series are dropped
     if (replaying) this.#deps.jobs.finish(`cut ${shard.id}`)
     const stale = shard.endedSeries()
     if (stale.length === 0) return
@@ -148,7 +148,7 @@ export class HeadCuts {
     this.#deps.onCut()
   }
 
-  /** Hard-links every block into another directory, and writes the heads of the shards as one more block there. Also links blocks that are cut in the meantime. */
+  /** Makes a TSDB snapshot in `directory`: writes the heads as one block, and hard-links all blocks, including those cut meanwhile. */
   snapshotTo(directory: string, heads: readonly Shard[]): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
     return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads))

@@ -1,5 +1,6 @@
-// Records that their writers have spooled because the log is down: queries see them until the log delivers them. They go into a temporary head, so that the
-// shard's own head stays the same on every node; queries merge series and samples that are in both (merged-source.ts).
+// Makes hinted records visible to queries. These are records that writers have spooled while the log is down, and have sent directly to a
+// replica. They go into a temporary head, so that the shard's own head still depends on the log alone. Queries merge both heads
+// (merged-source.ts), and the temporary one is dropped once the log has delivered all its records.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -28,26 +29,26 @@ export class HintedRecords {
     this.#options = options
   }
 
-  /** Whether queries see a record. */
+  /** Whether a record is already visible to queries, from the log or as a hint. */
   has(main: Shard, { publisher, sequence }: RecordId): boolean {
     return main.hasPassed(publisher, sequence) || this.#shards.get(main.id)?.hasPassed(publisher, sequence) === true
   }
 
-  /** @param main the shard that follows the log: it knows the series that were announced before. */
+  /** Applies a hinted record. `main` is the shard that follows the log, and knows the series that were announced earlier. */
   apply(main: Shard, { publisher, sequence, bytes }: HintedRecord): void {
     if (main.hasPassed(publisher, sequence)) return
     let hinted = this.#shards.get(main.id)
     if (hinted === undefined) {
       // all chunks stay in memory, because this head only exists while the log is down
       const head = new Head(new ChunkStore(this.#disk, () => '', Infinity), this.#options)
-      // logs nothing: a hinted record may have got lost with the series it announced, and the log will deliver both
+      // unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
       this.#shards.set(main.id, (hinted = new Shard(main.id, head, new ExemplarRing(0), silentLogger)))
     }
     this.#announce(main, hinted, publisher, bytes)
     hinted.apply(hinted.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
   }
 
-  /** Announces those series of a record to the temporary head that the log has announced only to the main one. */
+  /** Copies into the temporary head those series of a record that were announced through the log, which only the main head knows. */
   #announce(main: Shard, hinted: Shard, publisher: number, bytes: Uint8Array): void {
     const known = main.publishers.get(publisher)
     if (known === undefined) return

@@ -1,5 +1,5 @@
-// Divides long work of a storage worker into slices, between which it handles records and requests. Jobs run one at a time, urgent ones first; while one waits for the
-// disk, others continue.
+// Runs a storage worker's background jobs, such as snapshots and compactions, in time slices between records and requests. A job is a
+// generator. Urgent jobs run first, one after the other; while one waits for the disk, a non-urgent job may run.
 import type { Pause, Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 
@@ -19,7 +19,7 @@ export class WorkerJobs {
   #jobs: Job[] = []
   #scheduled = false
 
-  /** @param sliceMs after this time, the next step is left for the next slice; 0: one step a slice. */
+  /** @param sliceMs the length of a time slice; 0 runs one step per slice. */
   constructor(clock: Clock, sliceMs: number) {
     this.#clock = clock
     this.#sliceMs = sliceMs
@@ -29,7 +29,7 @@ export class WorkerJobs {
     return this.#jobs.some((job) => job.name === name)
   }
 
-  /** Starts a job unless one of this name is there. Urgent ones go before others. */
+  /** Starts a job, unless one with this name exists. Urgent jobs run before the others. */
   start(name: string, steps: Steps, given: Readonly<{ urgent: boolean; done?: () => void }>): void {
     if (this.has(name)) return
     this.#jobs.push({ name, steps, urgent: given.urgent, done: given.done ?? (() => {}), waiting: false })
@@ -74,7 +74,7 @@ export class WorkerJobs {
     }
   }
 
-  /** Gives up one job. */
+  /** Cancels one job. */
   cancel(name: string): void {
     const job = this.#jobs.find((one) => one.name === name)
     if (job === undefined) return

@@ -1,15 +1,17 @@
+// The state machine of one shard in its storage worker. It only decides when snapshots and blocks are written; the data is in shard.ts.
 import { setup } from 'xstate'
 
 /**
- * The states of one storage shard in its worker. Its data (series, chunks, blocks) is in Shard; the machine decides when snapshots and blocks are written.
+ * A shard replays its log, and then alternates between periodic snapshots and cuts. Every cut is followed by a snapshot.
  *
  *   starting ──▶ replaying, or ready if an earlier machine has reached this state
- *   replaying ──caughtUp──▶ ready ──after untilSnapshot──▶ snapshotting ──snapshotEnded──▶ ready     close ──▶ closed (final), from anywhere,
- *                             │    or logGrew                    │                                            with a last snapshot
+ *   replaying ──caughtUp──▶ ready ──after untilSnapshot──▶ snapshotting ──snapshotEnded──▶ ready
+ *                             │    or logGrew                    │
  *                             └──windowPassed──▶ cutting ◀───────┘ windowPassed: the snapshot is cancelled
- *                                                   └──cutEnded──▶ snapshotting     abandon ──▶ abandoned (final): other nodes have it
+ *                                                   └──cutEnded──▶ snapshotting
+ *   from any state: close ──▶ closed (final), with a last snapshot; abandon ──▶ abandoned (final), when other nodes have the shard
  *
- * Records are applied in every state: the data plane never waits for the machine. Snapshots of the shards of a worker are staggered by `snapshotOffsetMs`.
+ * Records are applied in every state, without waiting for the machine. `snapshotOffsetMs` staggers the snapshots of a worker's shards.
  */
 export const storageShard = setup({
   types: {
@@ -48,14 +50,14 @@ export type ShardMachineInput = Readonly<{
   snapshotEveryMs: number
   snapshotOffsetMs: number
   isReplaying: boolean
-  /** Begins to write a snapshot of the shard, and sends `snapshotEnded` when that is over. */
+  /** Starts writing a snapshot of the shard, and sends `snapshotEnded` at the end. */
   snapshot: () => void
-  /** Gives up a snapshot that is still being written. */
+  /** Cancels a snapshot in progress. */
   giveUpSnapshot: () => void
-  /** Writes a snapshot within the call. */
+  /** Writes a snapshot synchronously. */
   lastSnapshot: () => void
   /** Whether passed windows must be cut even during a replay, to bound memory. */
   isFarBehind: () => boolean
-  /** Begins to cut the windows that have passed into blocks, and sends `cutEnded` when that is over. */
+  /** Starts cutting the passed windows into blocks, and sends `cutEnded` at the end. */
   cut: () => void
 }>

@@ -1,5 +1,5 @@
-// Answers the requests to a storage worker. Requests that arrive while another one runs wait, and one of them begins in each turn; a long request pauses for them, and for
-// records (tasks.ts).
+// Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another one runs are
+// queued, and one starts per turn of the event loop. A long request pauses for them and for records (tasks.ts).
 import { PromhiveError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from './state.ts'
@@ -18,7 +18,7 @@ export type RequestDispatcherDependencies = Readonly<{
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
   /** Files of blocks that requests have found damaged. */
   damagedFiles: Set<string>
-  /** Handles messages that have arrived during a request. Records are applied immediately, other requests are added here. */
+  /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
   takeMessages: () => void
   /** Closes the worker synchronously. */
   close: () => void
@@ -58,7 +58,7 @@ export class RequestDispatcher {
     if (this.#waiting.length > 0) this.#nextTurn(this.#beginNext)
   }
 
-  /** Answers synchronously if the request allows this. */
+  /** Starts a request. The response is sent synchronously unless the handler pauses or returns a promise. */
   #begin(request: WorkerRequest): void {
     const { send, close } = this.#deps
     if (request.op === closeWorker.name) {

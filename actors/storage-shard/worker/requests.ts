@@ -1,5 +1,5 @@
-// How a storage worker answers requests (../shared/operations.ts). A handler that is a function sees one consistent state, because records are applied between
-// requests; one that is a generator pauses while records are applied, and reads through a view.
+// The handlers of a storage worker's operations (../shared/operations.ts). A plain function sees one consistent state, because records are
+// applied only between requests. A generator pauses while records are applied, so it must read the head through a view.
 import { smallest } from '../../../src/base/extremes.ts'
 import type { Handlers, RequestContext, WorkerState } from './state.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../../src/model/labels.ts'
@@ -72,7 +72,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     return found.sort(compareLabels)
   }
   return {
-    // the asker merges equal names and values of several nodes, so these responses need not be limited to some shards
+    // the caller removes duplicates from the responses of several nodes, so these need not be limited to some shards
     labelNames: (request) => ({ body: cut(names(request), request.limit) }),
     labelValues: (request) => ({ body: cut(values(request), request.limit) }),
     series: (request) => ({ body: packLabels(cut(series(request), request.limit)) }),
@@ -108,7 +108,10 @@ function cut<T>(list: T[], limit: number): T[] {
   return limit > 0 && list.length > limit + 1 ? list.slice(0, limit + 1) : list
 }
 
-/** Labels without selectors depend on which parts of the data a range meets: the head, which only grows to its end, and blocks. */
+/**
+ * The time ranges for which a label response without selectors stays valid. It depends only on whether the range overlaps the head, which
+ * grows only at its end, and on which blocks it overlaps.
+ */
 function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
   if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
   const stamp = Atomics.load(new Int32Array(setup.labelStamps), setup.worker)
@@ -159,7 +162,7 @@ function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectReques
   }
 }
 
-/** The newest float of every series in the range, even if it is a stale marker. */
+/** The newest float of every series in the range, even if it is a staleness marker. */
 function lastFloats(source: SeriesSource, { matchers, startMs, endMs }: RangeRequest): LastSamples {
   const set = source.select({ matchers, startMs, endMs })
   const labels: Labels[] = []
@@ -295,15 +298,15 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
 }
 
 /**
- * Start of the oldest window with samples in the head. Late samples are written to blocks after the others of their window. They count for one window at
- * most, so that a backfill of old samples does not stop all uploads.
+ * The start of the oldest window that has samples in the head. Late samples, which are cut after the rest of their window, move it back by
+ * one window at most, so that a backfill does not stop all uploads.
  */
 function uncutFromMs({ id, head, minTime, windowStart }: Shard): number {
   if (minTime === Infinity) return Infinity
   return head.outOfOrder.oldestTime(id) < windowStart ? windowStart - head.options.chunkRangeMs : windowStart
 }
 
-/** Number of series and chunks of some shards: other nodes report those of the others. */
+/** The number of series and chunks in the given shards. In a hive, other nodes report the remaining shards. */
 function sizeOf(head: Head, shards: Uint8Array): Pick<WorkerStatus, 'series' | 'chunks'> {
   const members = selectSeries(head, [], shards)
   let chunks = 0

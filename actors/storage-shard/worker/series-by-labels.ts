@@ -1,4 +1,5 @@
-// The order of series in a block. Texts are compared only once for each pair of a name and a value. Series are then compared by the ranks of their pairs.
+// Sorts series by their labels, as a block requires, in short steps. To avoid most string comparisons, the distinct label pairs are sorted
+// once, and series are then compared by the ranks of their pairs.
 import { growTo } from '../../../src/base/grow-column.ts'
 import { sortSteps, type Steps } from '../../../src/base/steps.ts'
 import { compareText } from '../../../src/model/labels.ts'
@@ -6,7 +7,7 @@ import type { Shard } from './shard.ts'
 
 const seriesPerStep = 4096
 
-/** The series of some shards of a worker, sorted by labels. Series that are created in the meantime are not needed, because they have no samples in a passed window. */
+/** The series of some shards, sorted by labels. Series created meanwhile may be missing; they have no samples in a passed window. */
 export function* seriesByLabels(shards: readonly Shard[]): Steps<number[]> {
   const [first] = shards
   if (first === undefined) return []
@@ -31,11 +32,11 @@ export function* seriesByLabels(shards: readonly Shard[]): Steps<number[]> {
 
 /** The label pairs of series, as numbers. */
 class PairLists {
-  /** All pairs that occur. To be sorted before `rank`. */
+  /** All pairs that occur. The caller must sort them before calling `rank`. */
   readonly used: number[] = []
   /** By series: where its list begins. */
   #starts = new Uint32Array(256)
-  /** Lists of pairs + 1, each with a 0 behind it. */
+  /** The pair numbers + 1 of each series, terminated by a 0. */
   #lists = new Uint32Array(4096)
   #length = 0
   /** By pair + 1: 1 if it occurs; later its rank + 1. */
@@ -62,7 +63,7 @@ class PairLists {
     for (let i = 0; i < used.length; i++) this.#ranks[used[i]! + 1] = i + 1
   }
 
-  /** Compares two series. A list that continues is greater than the end of another. */
+  /** Compares two series. If one list is a prefix of the other, the shorter one comes first. */
   compare(a: number, b: number): number {
     const lists = this.#lists
     let i = this.#starts[a]!

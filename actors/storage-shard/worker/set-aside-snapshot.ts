@@ -1,4 +1,5 @@
-// A snapshot that was renamed to `damaged-snapshot-…` although it is valid, loaded into a head of its own. Reading it changes no file.
+// Loads a valid snapshot that an older version could not read and renamed to `damaged-snapshot-…`, so that its samples can be recovered
+// (src/server/storage/snapshot-recovery.ts). It goes into a separate head, and no file is changed.
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
@@ -30,7 +31,7 @@ export class SetAsideSnapshot {
     this.chunksLost = chunksLost
   }
 
-  /** Null if the file is really damaged. @param directory of the shard. */
+  /** Returns null if the file really is damaged. `directory` is the shard's directory. */
   static load(disk: Disk, directory: string, name: string, settings: HeadSettings): SetAsideSnapshot | null {
     const restore = (bytes: Uint8Array, chunkDirectory: string): Shard => {
       const head = new Head(new ChunkStore(readOnlyDisk(disk), () => chunkDirectory, Infinity), settings)
@@ -46,7 +47,8 @@ export class SetAsideSnapshot {
       const shard = restore(bytes, `${directory}/chunks`)
       const { chunks } = shard.head
       if (haveExpectedTimes(chunks)) return new SetAsideSnapshot(shard, chunks.chunksLost)
-      // The files were removed, and their numbers used again for chunks of other series. A directory that does not exist makes all chunks read as empty.
+      // The files were removed, and their numbers reused for chunks of other series. With a directory that does not exist, all chunks read
+      // as empty.
       return new SetAsideSnapshot(restore(bytes, `${directory}/no-chunks`), chunks.live)
     } catch (thrown) {
       if (thrown instanceof PromhiveError) return null
@@ -54,7 +56,10 @@ export class SetAsideSnapshot {
     }
   }
 
-  /** Whether the log still has the snapshot's last record. A log that was deleted and begun again has another record, with newer samples, at that offset. */
+  /**
+   * Whether the log still has the snapshot's last record. A log that was deleted and recreated has a different record, with newer samples,
+   * at that offset.
+   */
   async isContinuedBy(log: ShardLog): Promise<boolean> {
     const { shard, offset } = this
     if (log.first(shard.id) > offset || log.end(shard.id) < offset) return false
@@ -69,7 +74,7 @@ export class SetAsideSnapshot {
   }
 
   /**
-   * Applies the rest of the run that wrote the snapshot, whose samples refer to series that only the snapshot knows, and all later deletions.
+   * Applies the remaining records of the publishers in the snapshot, whose refs only the snapshot can resolve, and all later deletions.
    * @param log must continue the snapshot.
    * @returns false if a record cannot be read, so that a deletion may be missing.
    */

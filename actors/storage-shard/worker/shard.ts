@@ -1,5 +1,7 @@
-// One storage shard, which applies the records of its log to the head. The result depends on the log alone: the same records give the same series, the same
-// refusals and the same blocks on every replica. The head is shared with the other shards of the worker, and knows the shard of each series.
+// One storage shard: applies the records of its log to the head, which it shares with the other shards of the worker. The result depends on
+// the log alone, so every replica gets the same series, rejects the same samples and cuts the same blocks.
+// A publisher (one run of a node's appender) announces each series once, and then identifies it by a number, its ref. The shard keeps the
+// refs of each publisher, and ignores duplicate records by their sequence numbers.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Steps } from '../../../src/base/steps.ts'
@@ -35,18 +37,21 @@ type LateSample = Readonly<{
   given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
 }>
 
-/** Which times one record may have, worked out from the newest sample before it. Source: prometheus tsdb/head_append.go (headAppender). */
+/**
+ * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus tsdb/head_append.go
+ * (headAppender).
+ */
 type Bounds = Readonly<{
   /** Samples older than this are late. */
   minValidMs: number
-  /** Late ones older than this are refused; Infinity: all are. */
+  /** Late samples older than this are rejected. Infinity rejects all of them. */
   oldestMs: number
-  /** When the record was written, if the shard has later samples, from a clock that has been set back since; else Infinity. */
+  /** The time at which the record was written, if the shard has later samples because the clock was set back; else Infinity. */
   setBackToMs: number
 }>
-/** How far samples may be ahead of their record without a clock that was set back: they may be of another machine's clock. */
+/** The shard may be this far ahead of a record's time through clock skew alone. Any more means that a clock was set back. */
 const clocksApartMsMax = 10_000
-/** Up to this distance, samples after a clock was set back are stored as late ones. A shard that is further ahead rewinds. */
+/** If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds (see `#checkClock`). */
 const setBackMsMax = 86_400_000
 type Applying = Readonly<{ publisher: Publisher; batch: WriteBatch; bounds: Bounds; counts: Float64Array; refusals: number[] }>
 
@@ -56,7 +61,7 @@ interface Publisher {
   lastSequence: number
 }
 
-/** The batch being applied: one for all shards of a thread, for applying is never interrupted. */
+/** The buffer for decoding records. All shards of a thread share it, because applying a record is never interrupted. */
 const columns = new BatchColumns()
 const retiredPerStep = 16_384
 
@@ -71,18 +76,18 @@ export class Shard {
   #arrivals = new Arrivals()
   /** Time of the oldest sample that was accepted from the record being applied. */
   #oldestMs = Infinity
-  /** Newest sample, ms. */
+  /** The timestamp of the newest sample, in ms. */
   maxTime = -Infinity
   minTime = Infinity
   /** End of the newest window that has been cut into a block: older samples are out of bounds. */
   cutUntil = -Infinity
-  /** Offset of the record at which the shard last rewound; 0: never. Part of the names of blocks, because a window may be cut again afterwards. */
+  /** The offset at which the shard last rewound; 0 if never. It is part of block names, because a window may be cut again afterwards. */
   rewoundAt = 0
   readonly totals = new Float64Array(countsLength)
   histogramsAppended = 0
   /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
   deletions = 0
-  /** How often unused series were removed from the head, or chunks were moved. */
+  /** Counts removals of series from the head, and rewinds. Long jobs start over when it changes. */
   collections = 0
   /** Called for every sample that is older than its series' newest one, with its distance from the newest sample of the head in ms. */
   onLate: ((behindMs: number) => void) | null = null
@@ -92,15 +97,17 @@ export class Shard {
   onCutStaleSeries: ((offset: number) => void) | null = null
   /** Called before the shard rewinds: cuts in progress must be cancelled. */
   beforeRewind: (() => void) | null = null
-  /** Stale series that are being written to blocks. They are then dropped from the head, except for those that are announced again in the meantime. */
+  /** Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again meanwhile. */
   retiring: Set<number> | null = null
   /** Offset of the last record that was not skipped. */
   #lastRecord = 0
   /** Whether records were skipped since the start: they may have announced refs. */
   #hasSkipped = false
-  /** Whether a message has said since then that samples are dropped. */
+  /** Whether dropped samples have been logged since the last skip. */
   #hasWarnedOfLack = false
-  /** Samples before this time may be missing here, although the log had them. Infinity: the next record that has not waited on a disk determines this time. */
+  /**
+   * Samples before this time may be missing from this replica. Infinity after a skip, until the next record that was not spooled sets it.
+   */
   lacksUntilMs = -Infinity
   /** Records that could not be decoded. */
   undecodable = 0
@@ -138,7 +145,8 @@ export class Shard {
     this.#oldestMs = Infinity
     if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
-    // one bound for the whole record: when a sender catches up, its newest samples of one series must not make its samples of the next one too old
+    // the bounds are fixed per record, so that when a sender catches up, its newest samples of one series do not make those of the next
+    // series too old
     const aheadMs = this.maxTime - batch.appendedMs
     const bounds: Bounds = {
       minValidMs: this.minValidMs,
@@ -164,7 +172,7 @@ export class Shard {
     for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
     if (unknown > 0 && !this.#hasWarnedOfLack) {
-      // writers announce their series again to a log that replaced a lost one, except writers that have ended
+      // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their series again
       const mayLack = this.#hasSkipped || this.lacksUntilMs > -Infinity || this.log !== 1
       this.#hasWarnedOfLack = mayLack
       const why = mayLack
@@ -175,8 +183,9 @@ export class Shard {
   }
 
   /**
-   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All samples of the head become late samples, which
-   * the next cut writes to blocks, and the shard accepts any time again. No sample is lost, even if it is the record's time that is wrong.
+   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All samples of the head become
+   * late samples, which the next cut writes to blocks, and the shard accepts any time again. No sample is lost, even if it is the record's
+   * time that is wrong.
    */
   #checkClock(offset: number, nowMs: number): void {
     const aheadMs = Math.max(this.maxTime, this.cutUntil) - nowMs
@@ -196,8 +205,8 @@ export class Shard {
   }
 
   /**
-   * Skips records that the log has lost. One lost record may have announced refs, whose samples are then refused; two may have given a ref to another series,
-   * so that no ref can be trusted until it is announced again.
+   * Skips records that the log has lost. A single lost record may have announced refs, whose samples are then rejected. Two may have
+   * released a ref and reassigned it, so all refs are then forgotten until they are announced again.
    */
   skip(until: number): void {
     this.applied = until
@@ -211,19 +220,19 @@ export class Shard {
     }
   }
 
-  /** Follows a new log that replaces the one before. It begins at offset `first`, after all records that the shard has now. */
+  /** Switches to a new log that replaces the previous one. It starts at offset `first`, after all records that the shard has now. */
   follow(first: number): void {
     this.log = first
     this.applied = first - 1
     this.#lastRecord = first - 1
   }
 
-  /** The time of the oldest sample after a record of the shard's log. */
+  /** The time of the oldest sample that arrived after the given offset. */
   oldestSince(offset: number): number {
     return this.#arrivals.oldestSince(offset)
   }
 
-  /** The log has lost applied records after `last`: new records get their offsets. */
+  /** Called when the log has lost applied records after `last`. New records will reuse their offsets. */
   regress(last: number): void {
     this.applied = last
     this.#lastRecord = last
@@ -281,7 +290,7 @@ export class Shard {
     return out
   }
 
-  /** Removes all series of the shard from the head, even those that publishers still use, because this node gives the shard up. */
+  /** Removes all series of the shard from the head, even those that publishers still use, because this node is dropping the shard. */
   abandon(): void {
     const { head } = this
     head.views.beforeRemoval()
@@ -343,7 +352,7 @@ export class Shard {
     return this.maxTime - this.minTime > chunkRangeMs * (1.5 - 1 / 12)
   }
 
-  /** Samples older than this are refused. */
+  /** Samples older than this are late: they are rejected unless out-of-order samples are accepted. */
   get minValidMs(): number {
     return Math.max(this.cutUntil, this.maxTime - this.head.options.chunkRangeMs / 2)
   }
@@ -388,7 +397,7 @@ export class Shard {
     this.#oldestMs = Math.min(this.#oldestMs, oldestMs)
   }
 
-  /** Applies a sample that may begin a chunk, be late, or have to be refused. @returns whether it is the newest one of its series now. */
+  /** The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of its series. */
   #float({ batch, bounds, counts, refusals }: Applying, series: number, i: number, hasStarts: boolean): boolean {
     const { head } = this
     const { bits, times, startTimes } = batch
@@ -443,7 +452,7 @@ export class Shard {
     if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
   }
 
-  /** Refuses a sample whose series was announced in a record that this replica never received. The writer then announces its series again. */
+  /** Rejects a sample whose ref was announced in a record that this replica never received. The writer then announces its series again. */
   #lack({ counts, refusals }: Applying, index: number, time: number): void {
     counts[counted.unknownRef]!++
     refusals.push(index, unannounced)
@@ -455,7 +464,7 @@ export class Shard {
     if (behindMs > 0 && behindMs < Infinity) this.onLate?.(behindMs)
   }
 
-  /** Takes or refuses a sample that is older than its series' newest one. Source: prometheus tsdb/head_append.go (appendable). */
+  /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
   #late(refused: number, { series, time, given }: LateSample, bounds: Bounds, counts: Float64Array): number {
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
     const { head } = this
@@ -467,13 +476,13 @@ export class Shard {
     return outcome.appended
   }
 
-  /** Whether a sample would be in order without the later samples of a clock that has been set back. */
+  /** Whether a sample would be in order if it were not for the samples written before the clock was set back. */
   #isInTime(series: number, time: number, { setBackToMs }: Bounds): boolean {
     const newest = this.head.xor.times[series]!
     return time >= setBackToMs - this.head.options.chunkRangeMs / 2 && (newest < time || newest > setBackToMs)
   }
 
-  /** Whether a record would change nothing, because the log has already delivered it, or one that its writer has sent after a restart. */
+  /** Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded its publisher. */
   hasPassed(publisherId: number, sequence: number): boolean {
     const known = this.publishers.get(publisherId)
     if (known !== undefined) return sequence <= known.lastSequence
@@ -482,6 +491,7 @@ export class Shard {
     return false
   }
 
+  /** Finds or creates a publisher. A new one retires its node's older epochs. Returns null for an epoch that is already superseded. */
   #publisher(id: number): Publisher | null {
     const known = this.publishers.get(id)
     if (known !== undefined) return known
@@ -543,7 +553,8 @@ export class Shard {
         if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
         else head.append(series, kept.times, kept.bits, i, true)
       }
-      // the newest time stays as it was, so that deleted samples are refused when they are sent again; an open chunk has its own newest time, so it is closed
+      // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open chunk ends at an
+      // earlier one, so it is closed
       if (head.xor.times[series] !== last) {
         head.closeChunk(series)
         head.xor.times[series] = last

@@ -1,4 +1,5 @@
-// The open shards of a storage worker: applies the log's records to them, and runs the machine of each (machine.ts).
+// Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages about shards, and
+// runs a state machine for each (machine.ts).
 import type { Logger } from '../../../src/base/logger.ts'
 import type { HistogramMetric } from '../../../src/base/metrics.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
@@ -37,7 +38,7 @@ export type WorkerShardsDependencies = Readonly<{
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
 }>
 
-/** Messages about shards, not about queries. */
+/** All messages from the main thread except requests. */
 type ShardMessage = Exclude<ToWorker, { kind: 'request' }>
 
 export class WorkerShards {
@@ -91,7 +92,7 @@ export class WorkerShards {
         return
       case 'replaced':
         this.#of(given.shard).follow(given.first)
-        // the log no longer contains the records from before `first`, so a snapshot must
+        // the new log lacks the records before `first`, so they must be saved in a snapshot now
         snapshots.now(this.#of(given.shard))
         this.#machines.get(given.shard)!.send({ type: 'snapshotEnded' })
         send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.first - 1, 0), refusals: null })

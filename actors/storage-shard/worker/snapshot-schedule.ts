@@ -1,14 +1,15 @@
-// Decides when a shard needs a snapshot, by the cost of replaying its tail, the log after the newest snapshot, so that a start after a crash is fast.
+// Triggers early snapshots, to keep recovery after a crash fast. It estimates the cost of replaying each shard's tail (the log after its
+// newest snapshot), and compares it with the cost of a snapshot. A snapshot is due in three cases:
 //
-//   busy      replaying the tail would take four times as long as a snapshot (and `tailUs` × 8)
-//   settled   replaying the tail's new series, which cost most, would take half as long as a snapshot (and `tailUs`), and there was none for `quietMs`
-//   idle      replaying the tail would take half as long as a snapshot (and `tailUs`), and there was no record for `quietMs`
+//   busy      the replay would take at least four times as long as a snapshot, and at least `tailUs` × 8
+//   settled   replaying new series alone would take at least half a snapshot and `tailUs`, and none was created for `quietMs`
+//   idle      the replay would take at least half a snapshot and `tailUs`, and no record has arrived for `quietMs`
 import type { Clock, Timer } from '../../../src/ports/clock.ts'
 
 const pollEveryMs = 500
 /** Pause between two snapshots, in which waiting records and requests are served. */
 const restMs = 20
-/** Costs on a usual machine, µs. They are not measured while running, so that the time of a snapshot depends on the records alone. */
+/** Costs on a typical machine, in µs. They are not measured at run time, so that the estimates depend on the records alone. */
 const replayUs = { record: 20, sample: 0.15, series: 2.5 }
 const snapshotUs = { fixed: 2_000, series: 0.5 }
 
@@ -22,7 +23,7 @@ type Tail = {
   snapshotUs: number
   appliedMs: number
   createdMs: number
-  /** Whether the last snapshot could not be written. Another try would write as much, so the next one is the regular one, due by the clock. */
+  /** Whether the last snapshot failed. A retry would write as much again, so the shard waits for its next periodic snapshot. */
   failed: boolean
 }
 
@@ -36,8 +37,9 @@ export class SnapshotSchedule {
   #stopped = false
 
   /**
-   * @param tailUs a tail that can be replayed faster needs no snapshot. @param quietMs longer than the usual pause between two records.
-   * @param snapshot requests a snapshot, which may be refused.
+   * @param tailUs a tail that replays faster than this needs no snapshot.
+   * @param quietMs must be longer than the usual pause between two records.
+   * @param snapshot requests a snapshot, which the shard may decline.
    */
   constructor(clock: Clock, { tailUs, quietMs }: Readonly<{ tailUs: number; quietMs: number }>, snapshot: (shard: number) => void) {
     this.#clock = clock
@@ -68,7 +70,7 @@ export class SnapshotSchedule {
     if (this.#poll === null) this.#pollAfter(pollEveryMs)
   }
 
-  /** Called when a snapshot of the current state is being written. */
+  /** Called when a snapshot of the current state starts. */
   began(shard: number): void {
     const tail = this.#tails.get(shard)!
     tail.coveredUs = tail.us

@@ -1,4 +1,5 @@
-// Snapshots of a storage worker's shards: written in steps between records and queries, one after the other, or synchronously if the shard closes.
+// Writes the head snapshots of a storage worker's shards, and notifies the main thread how much of each log can then be trimmed. Snapshots
+// are normally background jobs, but are written synchronously when a shard closes or its log changes.
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { finishSteps, stepsWhile, type Steps } from '../../../src/base/steps.ts'
@@ -24,12 +25,14 @@ export type WorkerSnapshotDependencies = Readonly<{
   send: (message: FromWorker) => void
 }>
 
-/** Under load, snapshots follow each other within less than this time. They are not packed, because they are soon replaced. */
+/** Under load, snapshots follow each other faster than this. Those are not compressed, because they are soon replaced. */
 const shortLivedMs = 5_000
 
 export class WorkerSnapshots {
   readonly #deps: WorkerSnapshotDependencies
-  /** By shard: offset of the newest snapshot. The log after this is still kept when the next snapshot is written, so that one damaged snapshot costs nothing. */
+  /**
+   * By shard: the offset of the newest snapshot. The next snapshot trims the log only up to here, so one damaged snapshot loses nothing.
+   */
   readonly #applied = new Map<number, number>()
   /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
   readonly #newest = new Map<number, number>()
@@ -76,7 +79,7 @@ export class WorkerSnapshots {
     return isSaved() || shard.applied === 0
   }
 
-  /** The log has lost its end, and the shard starts again from record `last`. */
+  /** Called when the log has lost its records after `last`. Replaces the snapshots that are ahead of the log with a new one. */
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
     this.#deps.jobs.cancel(jobOf(shard))
@@ -113,12 +116,15 @@ export class WorkerSnapshots {
     }
   }
 
-  /** False while cuts or deletions of earlier records are unfinished: a start only reads the log after the snapshot, and would not finish them. */
+  /**
+   * False while a cut of stale series or a deletion is unfinished. A restart replays only the log after the snapshot, and would never
+   * finish them.
+   */
   #mayBegin(shard: Shard): boolean {
     return shard.retiring === null && this.#deps.deletions.retry(shard.id)
   }
 
-  /** Resolves with null if the snapshot may not be written now. */
+  /** Returns null if the snapshot may not be written now. */
   *#write(shard: Shard): Steps<WrittenSnapshot | null> {
     const { deletions, collections } = shard
     const made = yield* stepsWhile(this.#begin(shard), () => shard.deletions === deletions && shard.collections === collections)

@@ -1,4 +1,4 @@
-// Types that the parts of a storage worker share: its state, and how it answers requests.
+// The types that the parts of a storage worker share: its state, and the signature and context of request handlers.
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { Steps } from '../../../src/promql/steps.ts'
 import type { ResponseOf, Operations, RequestOf } from '../shared/operations.ts'
@@ -17,10 +17,10 @@ import type { HeadCuts } from './head-cuts.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 
-/** `nextTurn`: runs a function when the messages that wait have been handled; default: a timer without delay. */
+/** `nextTurn` runs a function after the pending messages have been handled. Default: a timer without delay. */
 export type WorkerPorts = Readonly<{ disk: Disk; clock: Clock; random: Random; nextTurn?: (task: () => void) => void }>
 
-/** Everything a request may look at. */
+/** Everything that a request handler may use. */
 export type WorkerState = Readonly<{
   setup: WorkerSetup
   head: Head
@@ -44,14 +44,15 @@ export type WorkerState = Readonly<{
 }>
 
 export type RequestContext = Readonly<{
-  /** 1 for each shard whose series are read; null: all. In a hive, each shard is asked of only one of the nodes that have it. */
+  /** 1 for each shard whose series are read; null means all. In a hive, each shard is read from only one of its replicas. */
   shards: Uint8Array | null
-  /** True once the asker does not want the response any more. */
+  /** True once the caller has cancelled the request. */
   cancelled: () => boolean
   monotonicMs: () => number
   /**
-   * A request calls this every few milliseconds. Returns false while the request has time left in its slice. Else it calls `freeze`, applies records and serves
-   * other requests; the request should then pause where it can (a `yield`). Its data must allow for such changes (src/tsdb/head/read-view.ts).
+   * A long request calls this every few milliseconds. It returns false while the time slice lasts. After that it calls `freeze`, applies
+   * records, serves other requests and returns true; the request should then `yield` as soon as it can. The head may change meanwhile, so
+   * the request must read through a view (src/tsdb/head/read-view.ts).
    */
   pause: (freeze: () => void) => boolean
 }>

@@ -1,21 +1,24 @@
-// Long requests share a storage worker in time slices, between which it handles records and other requests. A request that ends within its first slice
-// never waits; a longer one is moved to lower levels, where fewer requests run at a time, so that only few of them need memory.
+// Schedules a storage worker's long requests in time slices, as a multilevel feedback queue. Records and new requests are handled between
+// slices. The longer a task has run, the higher its level. The high levels finish one task before they start the next, which limits how
+// many large tasks hold memory.
 //
-//   request ──first slice──▶ answer
+//   request ──first slice──▶ response
 //                 └─▶ level 0 ──32 ms of work──▶ level 1 ──128 ms──▶ level 2 ──1 s──▶ level 3
 //                     round robin                round robin          one after the other, the oldest first
 //
-// If all levels have work, one of eight turns belongs to level 3, one to level 2, two to level 1 and the rest to level 0, so no task starves. A task whose slice ends
-// where it can't pause calls `serveOthers`, which gives a slice to a new request and one to a task of a lower level, and then continues.
+// If all levels have work, levels 0 to 3 get four, two, one and one of every eight turns, so no task starves. A task whose slice ends where
+// it cannot pause calls `serveOthers`, which runs a slice of a new request and one of a lower-level task, and then returns to it.
 import type { Clock } from '../../../src/ports/clock.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import type { Steps } from '../../../src/promql/steps.ts'
 
-/** Work after which a task sinks to the next level, ms. */
+/** For each level, the total run time in ms after which a task moves on to the next level. */
 const levelMs = [32, 128, 1_000, Infinity]
 /** Number of levels on which all tasks take turns. */
 const roundRobin = 2
-/** A task that has used this number of pages for its response, four megabytes, is moved to the last level, so that there are few incomplete long responses. */
+/**
+ * A task whose response has grown to this many pages (4 MiB) moves to the last level, so that few large responses are incomplete at once.
+ */
 const pagesMax = 16
 /** The level of each turn. If that level has no work, the turn goes to the lowest one that has. */
 const turnLevels = [0, 1, 0, 2, 0, 1, 0, 3]
@@ -39,7 +42,7 @@ export class WorkerTasks {
   /** Begins a waiting request; false if there is none. */
   readonly #beginNext: () => boolean
   readonly #levels: Task[][] = levelMs.map(() => [])
-  /** Tasks that run now: at most one, and one it serves. */
+  /** The tasks on the call stack: at most one, plus one that it runs through `serveOthers`. */
   readonly #running: Task[] = []
   #sliceEndMs = Infinity
   #isScheduled = false
@@ -53,26 +56,29 @@ export class WorkerTasks {
     this.#beginNext = beginNext
   }
 
-  /** Tasks that have paused. */
+  /** The number of paused tasks. */
   get paused(): number {
     return this.#levels.reduce((sum, level) => sum + level.length, 0)
   }
 
-  /** True once the task that runs has had its slice. */
+  /** True once the running task has used up its time slice. */
   isSliceOver(): boolean {
     return this.#clock.monotonicMs() >= this.#sliceEndMs
   }
 
   /**
-   * Runs the first slice now. `done` or `failed` is called when the task ends, possibly before this returns. A task that is cancelled while it pauses is
-   * ended, including its `finally`.
+   * Runs the first slice now. `done` or `failed` is called when the task ends, possibly before this returns. If a paused task is cancelled,
+   * its `finally` blocks still run.
    */
   run<T>(steps: Steps<T>, cancelled: () => boolean, done: (value: T) => void, failed: (thrown: unknown) => void): void {
     const task: Task = { steps, cancelled, done: done as (value: unknown) => void, failed, workedMs: 0, pages: 0, startedMs: 0 }
     if (!this.#slice(task)) this.#queue(task, false)
   }
 
-  /** Called by the running task between two of its loops. Gives a slice to a new request and one to a task of a lower level, before the task gets its next one. */
+  /**
+   * Called by the running task where it cannot yield. Runs a slice of a new request and one of a lower-level task, then starts a new slice
+   * for the caller.
+   */
   serveOthers(): void {
     const task = this.#running[0]
     if (task === undefined || this.#running.length > 1) return
@@ -85,13 +91,13 @@ export class WorkerTasks {
     this.#sliceEndMs = task.startedMs + this.#sliceMs
   }
 
-  /** The task that runs has taken a page for its response. */
+  /** Called when the running task has taken a page for its response. */
   tookPage(): void {
     const task = this.#running.at(-1)
     if (task !== undefined && ++task.pages >= pagesMax) task.workedMs = Math.max(task.workedMs, levelMs.at(-2)!)
   }
 
-  /** Gives up everything that has paused. */
+  /** Fails all paused tasks. */
   stop(): void {
     for (const level of this.#levels)
       for (const task of level.splice(0)) giveUp(task, new PromhiveError('UNAVAILABLE', 'the storage is closing'))
@@ -149,7 +155,7 @@ export class WorkerTasks {
     }
   }
 
-  /** One slice for a task of a level below `levels`. */
+  /** Runs one slice of a task whose level is less than `levels`. */
   #turn(levels: number): void {
     const own = turnLevels[this.#turns++ % turnLevels.length]!
     const hasWork = (level: number): boolean => level < levels && this.#levels[level]!.length > 0

@@ -1,11 +1,15 @@
-// Blocks that another program, such as the sidecar of Thanos, uploads before they are compacted. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
+// Delays the compaction of blocks until another program, such as the Thanos sidecar, has uploaded them. That program lists its uploads in a
+// file. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 
-/** Returns a function that determines which blocks must wait. If the file can't be read, none must, as in Prometheus, so that compaction never stops permanently. */
+/**
+ * Returns a predicate for the blocks that must wait. If the file cannot be read, none waits, as in Prometheus, so that compaction never
+ * stops for good.
+ */
 export function waitingForUpload(disk: Disk, path: string, logger: Logger): (meta: BlockMeta) => boolean {
   if (path === '') return () => false
   try {

@@ -1,7 +1,8 @@
-// The samples of some shards in one window as one block, for the bucket of a hive: one node puts the blocks of all nodes together and uploads the result.
+// Writes the samples that some shards have in one time window as a single block. The node that uploads for a hive collects these blocks
+// from all nodes, and merges them.
 //
 //   samples that are still in the head ─▶ a block ─┐
-//   the blocks of these shards ─────────── links ──┴─▶ ‹directory›/parts/ ─▶ merged ─▶ ‹directory›/‹ULID›/
+//   the blocks of these shards ─────────── links ──┴─▶ ‹directory›/parts-‹worker›/ ─▶ merged ─▶ ‹directory›/‹ULID›/
 import type { Steps } from '../../../src/base/steps.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import { blockNames, linkBlock } from '../../../src/tsdb/block/directory.ts'
@@ -23,7 +24,7 @@ export type WindowDependencies = Readonly<{
   blocks: () => readonly BlockReader[]
 }>
 
-/** Usually the window has left the heads. It is still there in a shard whose series have all ended, or have only just begun. */
+/** Whether the head still has samples before `endMs`. That is rare: it happens if a shard's series have all ended, or only just begun. */
 function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
   return minTime < endMs || head.outOfOrder.oldestTime(id) < endMs
 }
@@ -45,7 +46,7 @@ export function* windowSteps(
     const names = blockNames(disk, parts)
     const isMeant = ({ meta }: BlockReader): boolean =>
       meta.minTime < endMs && meta.maxTime > startMs && (isForeign(meta) || shards.some(({ id }) => id === shardOf(meta)))
-    // of two samples with one time, that of the first part counts, and in queries that of the last block
+    // for equal timestamps, the merge prefers the first part but queries prefer the last block, so the order is reversed
     for (const { path, meta } of blocks().filter(isMeant).sort(byRank)) {
       linkBlock(disk, path, `${parts}/${meta.ulid}`)
       names.unshift(meta.ulid)

@@ -1,7 +1,7 @@
-// A storage worker: its shards, their head and blocks, and everything that reads them. Runs in a worker thread or, in the
-// simulator, inline; its disk, clock and port are given to it.
+// The entry point of a storage worker: loads its shards, wires up the head, blocks, background jobs and request handlers, and handles the
+// main thread's messages. It runs in a worker thread, or inline in the simulator, so its disk, clock and port are injected.
 //
-//   open: newest whole snapshot of every shard ─▶ `opened` of each ─▶ records replay ─▶ `caughtUp` ─▶ ready
+//   load each shard's newest valid snapshot ─▶ send `opened` ─▶ replay records ─▶ receive `caughtUp` ─▶ ready
 import type { Logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { SharedPages } from '../../../src/base/shared-pages.ts'
@@ -30,7 +30,7 @@ import { WorkerShards } from './shards.ts'
 import { WorkerSnapshots } from './snapshots.ts'
 import type { WorkerPorts, WorkerState } from './state.ts'
 
-/** Starts the worker and answers on the port until it is closed. */
+/** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
   const { disk, clock, random } = ports
   const { dataDirectory } = setup

@@ -1,8 +1,9 @@
-// JSON responses of a storage worker as they cross to the main thread: small ones are copied, larger ones stay in shared pages until they are sent.
+// Buffers a storage worker's JSON response for the main thread. A small response is copied; a large one stays in shared memory pages until
+// it has been sent to the client.
 import { releasePages, type SharedPages } from '../../../src/base/shared-pages.ts'
 import { JsonBytes } from '../../../src/model/json-bytes.ts'
 
-/** Pages a worker keeps for responses: 16 MiB at most, given back as fewer are needed. */
+/** The most pages that a worker keeps for responses (16 MiB). Unused ones are freed over time. */
 export const responsePagesMax = 64
 const copyBytesMax = 16 << 10
 
