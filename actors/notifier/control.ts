@@ -1,9 +1,10 @@
+// The bus channels over which a node receives its alerting configuration and the discovered Alertmanagers.
 import type { AlertingOptions } from '../../src/notifier/options.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { RelabelRule } from '../../src/relabel/rule.ts'
 import { channel } from '../../protocols/bus/control.ts'
 
-/** Notifies a node to which Alertmanagers it sends its alerts from now on. */
+/** Replaces a node's `alerting` configuration, which determines the Alertmanagers that it sends alerts to. */
 export const assignAlerting = channel<AlertingOptions<RelabelRule>, null>('notifier.assign')
 
 /** Passes on all targets that discovery has found for an entry of `alerting.alertmanagers`. */

@@ -1,3 +1,4 @@
+// The state machine that empties the alert queue of one Alertmanager (send-queue.ts).
 import { assign, fromPromise, setup } from 'xstate'
 
 /** The queue of an Alertmanager, which the machine controls. */

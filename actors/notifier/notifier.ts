@@ -1,3 +1,5 @@
+// Delivers the alerts of rules to Alertmanagers. It follows the entries of `alerting.alertmanagers` and their discovery, and keeps a queue
+// (send-queue.ts) for each Alertmanager, so that a slow one does not delay the others.
 import { relabelAlerts } from '../../src/notifier/alert-relabel.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import { alertmanagerTargets } from '../../src/notifier/alertmanager-targets.ts'

@@ -1,3 +1,4 @@
+// Queues the alerts for one Alertmanager, and posts them in batches. A batch that fails is dropped and counted, not retried.
 import { AlertQueue } from '../../src/notifier/alert-queue.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import type { NotifierMetrics } from '../../src/notifier/notifier-metrics.ts'
@@ -12,7 +13,7 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import type { SendWork } from './machine.ts'
 import { sendLoop } from './machine.ts'
 
-/** Limit of a response. Larger responses are refused, because Alertmanagers answer with few bytes. */
+/** The size limit of a response. Alertmanagers send only a few bytes. */
 const responseBytesMax = 1 << 20
 
 export type SendQueueDependencies = Readonly<{
@@ -27,7 +28,9 @@ export type SendQueueDependencies = Readonly<{
   userAgent: string
 }>
 
-/** An Alertmanager with its queue, and the machine that empties the queue. If the machine fails, the queue stays. Source: prometheus notifier/sendloop.go. */
+/**
+ * Owns the queue, which therefore survives a failure of the machine that empties it. Source: prometheus notifier/sendloop.go.
+ */
 export class SendQueue implements SendWork {
   readonly url: string
   readonly #deps: SendQueueDependencies
@@ -60,7 +63,7 @@ export class SendQueue implements SendWork {
       logger.warn({ alertmanager: url, count: dropped }, 'Alert notification queue full, dropping alerts')
     }
     this.#showLength()
-    // One message is enough, because a machine that waits for its restart looks into the queue when it starts
+    // One waiting message is enough, because the machine sends everything that is queued, and also checks the queue after a restart.
     if (this.#actor.waitingMessages === 0) this.#actor.send({ type: 'work' })
   }
 

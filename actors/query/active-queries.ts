@@ -1,9 +1,9 @@
 // Records running queries in a file. After a crash, the next start logs the queries that may have caused it.
 //
-//   ‹data›/queries.active   `[` | one entry of 1000 bytes per slot: {"query":"…","timestamp_sec":…} NUL … `,`      an empty slot is all NUL
+//   ‹data›/queries.active   `[`, then 1000 bytes per slot: {"query":"…","timestamp_sec":…} NUL … `,`   An empty slot is all NUL.
 //
-// The format is that of Prometheus (promql/query_logger.go). An entry is a single write to the page cache, which takes some microseconds. Nothing is synced, because the file
-// only has to survive the death of the process, not that of the machine.
+// The format is that of Prometheus (promql/query_logger.go). An entry is a single write to the page cache, which takes some microseconds.
+// Nothing is synced, because the file only has to survive the death of the process, not that of the machine.
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -24,8 +24,9 @@ export class ActiveQueries {
   #isClosed = false
 
   /**
-   * Logs the queries that the last run did not finish, and starts a new file. If the old file is damaged or cannot be read, logs this and continues.
-   * @param slots limit of queries at the same time
+   * Logs the queries that the last run did not finish, and starts a new file. If the old file is damaged or cannot be read, logs this and
+   * continues.
+   * @param slots the maximum number of concurrent queries.
    * @throws PromhiveError if the file cannot be written.
    */
   constructor(directory: string, slots: number, deps: Readonly<{ disk: Disk; clock: Clock; logger: Logger }>) {
@@ -76,7 +77,7 @@ export class ActiveQueries {
   }
 }
 
-/** The entries in a file as JSON texts, and the problem of the file or null. */
+/** The entries in a file as JSON texts, and what is wrong with the file, if anything. */
 function unfinishedQueries(disk: Disk, path: string): { queries: string[]; why: string | null } {
   const queries: string[] = []
   let bytes: Uint8Array

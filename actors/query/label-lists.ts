@@ -1,7 +1,8 @@
-// Lists of label names, label values and series, on a node with a single storage worker.
+// Serves lists of label names, label values and series, on a node with a single storage worker.
 //
-// Browsers ask for all label names and values with every page and every key. Answers without selectors are cached. They stay valid until a series is added or removed, which the
-// worker signals by a number in shared memory. So these responses do not wait while the worker is busy with queries.
+// Browsers request all label names and values on every page load and keystroke, so responses without selectors are cached. They stay valid
+// until a series is added or removed, which the worker signals by a counter in shared memory. Cached responses therefore do not wait while
+// the worker is busy with queries.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations, type Holds, type ListResponse, type ListRequest } from '../storage-shard/shared/operations.ts'

@@ -1,5 +1,5 @@
-// The query log (`global.query_log_file`): a line of JSON for each query, in the format of Prometheus 3. A reload opens the file again, so that rotated files work.
-// Writing never delays a query. Lines that the disk cannot take are dropped and counted.
+// The query log (`global.query_log_file`): a line of JSON for each query, in the format of Prometheus 3. A reload opens the file again, so
+// that rotated files work. Writing never delays a query. Lines that the disk cannot take are dropped and counted.
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 import { alertTimeText } from '../../src/notifier/payload.ts'
@@ -44,7 +44,9 @@ export class QueryLog {
     return this.#file !== null
   }
 
-  /** Opens a file without using it yet, so that a configuration with an invalid file can be refused. Null for ''. Throws the errors of OpenLineFile. */
+  /**
+   * Opens a file without using it yet, so that a configuration can be rejected if this throws. Returns null for ''.
+   */
   open(path: string): LineFile | null {
     return path === '' ? null : this.#deps.open(path, (lines, why) => this.#lost(lines, why))
   }

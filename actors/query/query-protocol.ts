@@ -1,3 +1,5 @@
+// The messages that the query service (query-service.ts) and the storage workers (worker-query.ts) exchange. A query is planned into
+// leaves, which read samples and run in stages on all workers, and the rest, which one worker evaluates as the coordinator.
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
@@ -10,7 +12,10 @@ export type QueryRequest = Readonly<{
   endMs: number
   /** 0 for an instant query. */
   stepMs: number
-  /** `json`: the API's `data` as bytes; `columns`: the same with a column for each series of a range query; `vector`: for rules; `cost`: only an estimate. */
+  /**
+   * The form of the result. `json` is the API's `data` as bytes, and `columns` is the same with a column for each series of a range query.
+   * `vector` is for rules, and `cost` is only an estimate.
+   */
   form: 'json' | 'columns' | 'vector' | 'cost'
   /** Limit of series in the response; 0 = none. */
   limit: number
@@ -25,7 +30,7 @@ export type QueryRequest = Readonly<{
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
   promql: PromqlFeatures
-  /** Time that the query has waited for a slot, for the statistics. */
+  /** Time that the query has waited in the queue, for the statistics. */
   queuedMs: number
   /** False: the query fails if some samples cannot be read. */
   partialResponse?: boolean
@@ -45,12 +50,12 @@ type Timings = Readonly<{
   evalMs: number
   sortMs: number
   samples: SampleCounts
-  /** Sentences about samples that could not be read; undefined if there are none. */
+  /** Warnings about samples that could not be read; undefined if the result is complete. */
   lacks?: readonly string[]
 }>
 export type QueryResponse = Timings &
   Readonly<{ data: readonly Uint8Array[]; truncated: boolean; warnings: readonly string[]; infos: readonly string[] }>
-/** The answer for the form `cost`. */
+/** The response for the form `cost`. */
 export type CostResponse = Timings & Readonly<{ cost: QueryCost; warnings: readonly string[] }>
 export type VectorResponse = Timings &
   Readonly<{
@@ -78,7 +83,7 @@ export type RemoteColumns = Readonly<{
 }>
 /** Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read. */
 export type ProvideRequest = Readonly<{ id: number; results: readonly (readonly PackedLeafResult[])[]; hidden?: HiddenSteps }>
-/** The coordinator's answer after each stage. */
+/** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
   | Readonly<{ kind: 'leaves'; id: number; leaves: readonly Leaf[] }>
   | Readonly<{ kind: 'answer'; answer: QueryResponse | VectorResponse | CostResponse }>

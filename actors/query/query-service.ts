@@ -1,4 +1,6 @@
-// Accepts the queries of this node: a limited number at a time, each with a deadline. Storage workers run them next to the data.
+// Admits the queries of this node, a limited number at a time and each with a deadline, and runs them in the storage workers, next to the
+// data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves (the parts that read samples) go to all
+// holders of series, and one worker combines their results.
 //
 //   query ─▶ gate (--query.max-concurrency) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
@@ -29,17 +31,17 @@ import type { CostResponse, LeavesRequest, QueryRequest, QueryResponse, SampleCo
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
   workers: StorageWorkers
-  /** Answer requests about series: the same workers or, in a hive, all nodes. */
+  /** The holders of the series: the same workers or, in a hive, all nodes. */
   holders: SeriesHolders
   /** Other servers that may have series for a query. */
   remote?: RemoteRead
-  /** Years of samples in a bucket. */
+  /** Reads long-term data from an object storage bucket. */
   history?: HistoryQueries
   clock: Clock
   logger: Logger
   metrics: MetricsRegistry
   log: QueryLog
-  /** Limits the number of queries by its slots. */
+  /** Records running queries. Each needs one of its slots, which limits the concurrency. */
   active: ActiveQueries
   promql: PromqlFeatures
   timeoutMs: number
@@ -109,7 +111,7 @@ export class QueryService {
   readonly #samplesRead: Numbers
   /** Null if the feature query-cost is off. */
   readonly #cost: CostMetrics | null
-  /** Null on a lone node without a bucket, where answers are always complete. */
+  /** Counts partial responses. Null on a standalone server without a bucket, whose own data is always complete. */
   readonly #partial: Numbers | null
 
   constructor(options: QueryServiceOptions) {
@@ -145,7 +147,7 @@ export class QueryService {
     this.#sorted = slice('result_sort')
   }
 
-  /** Other servers that are asked for series. */
+  /** The client for `remote_read`. */
   get remote(): RemoteRead | undefined {
     return this.#options.remote
   }
@@ -262,7 +264,7 @@ export class QueryService {
     }
   }
 
-  /** Waits for a slot, and runs the query. Its slot becomes free only when no worker is busy with it any more, which may be after the response. */
+  /** Waits for a concurrency slot, and runs the query. The slot is freed when all work has stopped, which may be after a timeout. */
   async #run<T extends QueryResponse | VectorResponse | CostResponse>(
     request: QueryRequest,
     origin: QueryOrigin | null,
@@ -305,7 +307,7 @@ export class QueryService {
     }
   }
 
-  /** Settles with the response, or with an error if the client disconnects or the time is over. In that case the work is cancelled, and the slot becomes free when it has stopped. */
+  /** Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot once it stops. */
   #answered<T extends QueryResponse | VectorResponse | CostResponse>(
     request: QueryRequest,
     slot: number,
@@ -358,7 +360,10 @@ export class QueryService {
     if (log.isOn) log.write({ query, startMs, endMs, stepMs, error, timings, samples, origin })
   }
 
-  /** A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns as coordinators. */
+  /**
+   * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns
+   * as coordinators.
+   */
   async #evaluate<T>(request: QueryRequest, signal: Cancellation, span: Span | null): Promise<T> {
     const { workers, holders, remote, history } = this.#options
     if (workers.count > 1 || holders !== workers || remote?.isOn === true || history !== undefined)
@@ -384,7 +389,7 @@ export class QueryService {
           for (const warning of found.warnings) warnings.add(warning)
           leaves = { ...leaves, remote: found.series }
         }
-        // An estimate needs only a few series, but the history would be read for all of them
+        // An estimate skips the bucket: it needs only a few series, but all matching ones would be fetched.
         const past = request.form === 'cost' ? null : ((await history?.read(stage.leaves, request, signal)) ?? null)
         if (past !== null) {
           for (const text of past.lacks) lacks.add(text)
@@ -446,7 +451,7 @@ export class QueryService {
   }
 }
 
-/** Collects the samples that the leaves of a query cannot read. For rules, a function over a range counts as unreadable if a part of the range is. */
+/** Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is. */
 function gapsOf(leaves: readonly Leaf[], isRule: boolean): Gaps {
   return new Gaps({
     startMs: leaves.reduce((least, { startMs }) => Math.min(least, startMs), Infinity),

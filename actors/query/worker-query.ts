@@ -1,6 +1,7 @@
-// Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Of several workers, one coordinates:
+// Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Otherwise one worker coordinates: it
+// plans the query, hands out its leaves (the parts that read samples) stage by stage, and evaluates the rest on their results.
 //
-//   main ─queryStart─▶ coordinator: plan ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ answer
+//   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage-shard/worker/state.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SharedPages } from '../../src/base/shared-pages.ts'
@@ -157,7 +158,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
     },
   }
 
-  /** Yields the leaves of the next stage, or the response. */
+  /** Returns the leaves of the next stage, or the response. */
   function* nextSteps(
     id: number,
     { request, planned, evaluation, budget, stage, timing, hidden }: Coordinated,
@@ -186,7 +187,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
 
 /**
  * @param view the query's view of the data; null if the query reads none.
- * @param asking the request that is currently working for the query, if this changes. Its flag cancels the work.
+ * @param asking returns the current request of a query that spans several. Cancelling that request cancels the work.
  */
 function budgetOf(
   { samplesMax, seriesMax, samplesReadMax, timeoutMs }: LeavesRequest['request'],

@@ -1,7 +1,7 @@
-// `remote_read`: asks other servers for the series that a query needs, before the query runs. The query then treats these series as a part of the data. If a server does not
-// answer, its samples are missing and the response has a warning.
+// Implements `remote_read`. For each leaf of a query (a part that reads samples for one selector), it fetches the matching series from
+// other servers, and the query merges them with local data. If a server fails, its samples are missing and the response has a warning.
 //
-//   leaves of a query ─▶ those that an endpoint is meant for ─▶ POST ─▶ chunks or samples ─▶ columns, by leaf
+//   leaves of a query ─▶ those that match an endpoint ─▶ POST ─▶ chunks or samples ─▶ columns, by leaf
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -36,7 +36,7 @@ export type RemoteSeries = Readonly<{ series: readonly (readonly SeriesColumns[]
 
 /** Limit of the size of a response. */
 const responseBytesMax = 1 << 30
-/** How long the response to `localStartMs` is cached. */
+/** How long the result of `localStartMs` is cached. */
 const localStartKeptMs = 60_000
 
 type Endpoint = Readonly<{ options: RemoteReadOptions; name: string; url: string; external: Labels; client: HttpClient }>
@@ -106,7 +106,7 @@ export class RemoteRead {
     return { series, warnings }
   }
 
-  /** The leaves for which an endpoint is asked: those that match its configuration, and need samples that this server may lack. */
+  /** The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server may lack. */
   async #askedOf({ options }: Endpoint, wanted: readonly Wanted[]): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
     const required = Object.entries(options.requiredMatchers)
     const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
@@ -130,7 +130,8 @@ export class RemoteRead {
   async #request(endpoint: Endpoint, asked: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<SeriesColumns[][]> {
     const { options, name, url, external, client } = endpoint
     const { clock, userAgent } = this.#deps
-    // Series that the other server got from here have the external labels, while series in this storage do not
+    // Series that were sent to the other server carry the external labels, but local ones do not. So these labels are added to the
+    // matchers, and removed from the results.
     const added = asked.map(({ matchers }) =>
       [...labelPairs(external)].filter(([label]) => !matchers.some((matcher) => matcher.name === label)),
     )

@@ -10,7 +10,7 @@ import type { RemoteColumns } from '../query/query-protocol.ts'
 
 const labelBytes = new ByteWriter(1024)
 
-/** @param isMeant whether this worker answers for a shard. A series is read by the worker that has its local samples. */
+/** @param isMeant whether this worker serves a shard. A series is read by the worker that has its local samples. */
 export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, isMeant: (shard: number) => boolean): SeriesPart {
   const own = all.filter(({ labels, times }) => {
     if (times.length === 0) return false

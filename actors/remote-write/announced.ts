@@ -1,14 +1,17 @@
-// The series that the refs of one log shard stand for, at the reader's position. A record contains the labels of a ref only once, so a reader needs all
-// earlier announcements: it begins with a base, which a storage worker has written, and updates it with every record. In a hive, every node has refs of
-// its own.
+// Resolves the series refs in the log of one shard. A record announces the labels of a series once, and later records use only its ref, a
+// number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a storage worker, and updates it with every
+// record. Each publisher (one run of a node that writes to the log) has its own refs.
 import { growTo } from '../../src/base/grow-column.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 
-/** All announcements of a publisher, in records with at most one sample per series, which has the time of its newest one. `sequence` is that of the publisher's last record. */
+/**
+ * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series' newest timestamp.
+ * `sequence` is the sequence number of the publisher's last record.
+ */
 export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; records: readonly Uint8Array[] }>
-/** The series that the refs of a shard stand for after the record `offset`. */
+/** A checkpoint from which a reader can start: the refs of a shard that are valid after the record at `offset`. */
 export type Base = Readonly<{ offset: number; publishers: readonly AnnouncedBefore[] }>
 
 /** `add` creates a series from canonical label bytes[from, to) and returns its number; `remove` deletes it. */
@@ -28,8 +31,9 @@ export class AnnouncedSeries {
   #current: Publisher = { refs: new Uint32Array(0), sequence: 0, refused: null }
   readonly #isShared: boolean
   /**
-   * A node of a hive sends an unacknowledged record again, with the odd sequence number after the original's. If the last accepted record is such a repetition
-   * of a known record, this set contains the entries that were rejected as too late the first time; all others have been handled already. Else null.
+   * A node of a hive resends an unacknowledged record with the odd sequence number that follows the original's. If the last accepted record
+   * is a resend of one that was read before, this set has the entries that were rejected as too late then; the others have been handled
+   * already. Null for any other record.
    */
   again: ReadonlySet<number> | null = null
 
@@ -59,13 +63,16 @@ export class AnnouncedSeries {
     if (this.#isShared) (this.#current.refused ??= new Set()).add(entry)
   }
 
-  /** Follows the same rules as the storage (actors/storage-shard/worker/shard.ts). Returns null if the node has restarted since. */
+  /**
+   * Registers a publisher and drops those that it supersedes, as the storage does (actors/storage-shard/worker/shard.ts). Returns null if a
+   * later run of the same node is already known.
+   */
   #begin(id: number): Publisher | null {
     const node = Math.floor(id / publisherEpochs)
     for (const [other, publisher] of this.#publishers) {
       const its = Math.floor(other / publisherEpochs)
       if (its === node && other > id) return null
-      // node 0 is not in a hive, so it has no other publishers
+      // Node 0 is a standalone server, which never shares the log with other publishers.
       if (its !== node && its !== 0 && node !== 0) continue
       this.#clear(publisher)
       this.#publishers.delete(other)

@@ -1,5 +1,5 @@
-// `convert_nhcb_to_classic`: sends native histograms with custom buckets as classic series (…_bucket, …_count, …_sum), which other systems support.
-// Source: prometheus storage/remote convertAndEnqueueNHCB, model/histogram ConvertNHCBToClassic.
+// `convert_nhcb_to_classic`: sends native histograms with custom buckets as classic series (…_bucket, …_count, …_sum), which other systems
+// support. Source: prometheus storage/remote convertAndEnqueueNHCB, model/histogram ConvertNHCBToClassic.
 import type { Histogram } from '../../src/model/histogram.ts'
 import { cumulativeCounts } from '../../src/model/histogram-classic.ts'
 import { labelValue, withLabel, type Labels } from '../../src/model/labels.ts'

@@ -1,5 +1,6 @@
-// One entry of `remote_write`: reads the log from its own position, in the order in which records were written to all log shards, and passes samples
-// to its write shards. It only reads while the write shards have room, so an unavailable receiver needs disk space but no memory.
+// An endpoint serves one entry of `remote_write`. It reads all log shards from its own position, oldest record first, and passes the
+// samples to its write shards, which send in parallel. It reads only while they have room, so a receiver that is down costs disk space but
+// no memory. A position is a record's offset and the index of an entry (a float or histogram sample) in that record.
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels ─▶ requests (write-shard.ts)
 import { messageOf } from '../../src/base/errors.ts'
@@ -37,7 +38,7 @@ export type EndpointDependencies = Readonly<{
   relabel: (labels: Labels) => Labels | null
   log: SendableLog
   shards: number
-  /** For every log shard, a base before all positions. */
+  /** For each log shard, a checkpoint of its series refs (announced.ts) that precedes all of `positions`. */
   bases: readonly Base[]
   positions: EndpointPositions
   client: HttpClient
@@ -49,14 +50,14 @@ export type EndpointDependencies = Readonly<{
   metadata?: Pick<SeriesMetadata, 'of' | 'since'> | undefined
   /** Whether labels contain the type and unit of series. */
   typeAndUnitLabels?: boolean
-  /** Called before a request is sent, when `positions` has changed. May return a promise, which resolves to true when the request may be sent, and to false to be called again. */
+  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
   onSend: () => void | Promise<boolean>
 }>
 
-/** How long a reader waits at the end of the log before it tries again, unless the log gives another time. */
+/** The poll interval at the end of the log, unless the log sets its own. */
 const pollMs = 200
 const logRetryMs = 5_000
-/** The number of samples after which other work of the thread has a turn. */
+/** The endpoint yields to the event loop after this many samples. */
 const samplesPerTurn = 4_000
 
 /** All readers of a thread share these columns, because each handles a record synchronously. */
@@ -108,7 +109,7 @@ export class Endpoint {
     this.ended = this.#run()
   }
 
-  /** Endpoints without a log have no write shards to count. */
+  /** Sets this endpoint's part of a gauge of write shards. An endpoint without log shards sends no samples and is not counted. */
   #share(metric: Numbers, value: number): void {
     if (this.#deps.shards > 0) this.#deps.metrics.share(metric, value)
   }
@@ -133,11 +134,11 @@ export class Endpoint {
     }
     this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared))
     const from = bases.map(({ offset }) => offset + 1)
-    // as in the storage: a single lost record may have contained announcements; after several, a ref may stand for another series
+    // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for another series.
     return new LogMerge(log, from, logger, (shard, records) => records > 1 && this.#announced[shard]!.clear())
   }
 
-  /** The positions from which to continue after a restart: later samples have not been answered. */
+  /** The positions from which to continue after a restart. The receiver has not acknowledged the samples after them. */
   positions(): EndpointPositions {
     const reading = this.#reading
     if (reading.state === 'repeating') return reading.positions
@@ -146,7 +147,7 @@ export class Endpoint {
       return { done: [at], sending: [at] }
     const done = this.#writeShards.map((writeShard, i) => {
       const row = writeShard.pending === 0 ? at : writeShard.positions
-      // samples that were answered before the restart are not sent again
+      // Samples that were acknowledged before the restart are not sent again.
       return reading.state === 'following' ? row : later(row, reading.done[i] ?? reading.done[0]!)
     })
     return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!) }
@@ -162,7 +163,7 @@ export class Endpoint {
     )
   }
 
-  /** Sends all samples that were read, and ends. If the receiver does not answer, or after the deadline, the rest remains in the log. */
+  /** Flushes the samples that were read, and stops. If a request fails or the deadline passes, the rest remains in the log. */
   async stop(deadlineMs: number): Promise<void> {
     this.#stopping = true
     this.#wake.now()
@@ -214,7 +215,7 @@ export class Endpoint {
     if (!this.#stopping) await this.#readOn()
   }
 
-  /** Sends the requests again that were in progress when the program ended. */
+  /** Rebuilds and resends the requests that were in flight when the program stopped (see reading.ts). */
   async #sendAgain({ sending }: EndpointPositions): Promise<void> {
     this.#merge.until = this.#deps.bases.map((_, shard) =>
       largest(sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
@@ -224,7 +225,7 @@ export class Endpoint {
     while (!this.#stopping) {
       const next = await this.#next()
       if (next === null) {
-        // the remaining records may arrive when the servers are available again
+        // In a hive, the remaining records may arrive once NATS is available again.
         if (log.isShared !== true || this.#merge.hasAll) break
         await this.#wake.wait(log.pollMs ?? pollMs)
         continue
@@ -234,7 +235,7 @@ export class Endpoint {
       this.#sinceTurn = 0
       await clock.sleep(0)
     }
-    // an incomplete request would differ from the original
+    // A partly rebuilt request would differ from the original, so it is not sent.
     if (this.#stopping) return
     for (const writeShard of this.#writeShards) writeShard.release()
     while (!this.#stopping && this.#writeShards.some((writeShard) => writeShard.pending > 0)) await this.#wake.wait(Infinity)
@@ -298,7 +299,7 @@ export class Endpoint {
           await this.#wake.wait(this.#deps.log.pollMs ?? pollMs)
           continue
         }
-        // targets may report the type of a new series only when its record is written
+        // The type of a new series may be known only since this record was written, so older metadata is refreshed first.
         if (this.#stateless !== null) await this.#deps.metadata?.since(decodeWriteBatch(next.record.bytes, columns).appendedMs)
         this.#take(next.shard, next.record)
         if (this.#sinceTurn < samplesPerTurn) continue
@@ -349,7 +350,7 @@ export class Endpoint {
     if (this.#reading.state === 'skipping') this.#reading = readTo(this.#reading, at)
   }
 
-  /** Updates the newest times with a record that was handled before the restart: later samples must be newer. */
+  /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */
   #noteTimes(announced: AnnouncedSeries, { length, refs, times, histograms, outOfOrderWindowMs }: WriteBatch): void {
     const { newest } = this.#series
     const note = (ref: number, timeMs: number, entry: number): void => {
@@ -409,7 +410,7 @@ export class Endpoint {
       if (writeShard.isLate) writeShard.separate(false)
       at[shard * 2] = offset
       at[shard * 2 + 1] = i + 1
-      // a float ends the classic series of a histogram: it is the stale marker, or the series has changed its type
+      // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
       if (this.#classic !== null && this.#classic.has(one)) {
         this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), this.#floats(writeShard, time))
         if (isStaleAt(bits, i)) {
@@ -441,7 +442,7 @@ export class Endpoint {
     if (histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null))
       newestMs = Math.max(newestMs, this.#histograms(shard, offset, batch, oldestMs, exemplars, late))
     if (late.length > 0) this.#sendLate(shard, offset, batch, late)
-    // the remaining exemplars belong to samples that are not sent
+    // The remaining exemplars belong to samples that are not sent.
     if (exemplars !== null) for (const { length: count } of exemplars.values()) this.#drop('exemplars', count, 'dropped_series')
     if (newestMs > this.#rates.newestMs) {
       this.#rates.newestMs = newestMs
@@ -451,8 +452,9 @@ export class Endpoint {
   }
 
   /**
-   * Whether a sample that is not newer than the last one of its series is sent with the others. The storage rejects the same samples, and a receiver would reject a whole
-   * request because of them. In a hive, valid samples may be late because servers were unavailable: these are added to `late` and sent in separate requests.
+   * Whether a sample that is not newer than the last one of its series is sent with the others. Duplicates and samples outside the
+   * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. In a hive, valid samples may be
+   * late after a NATS outage; they are added to `late` and sent in separate requests.
    */
   #takesLate(shard: number, entry: number, behindMs: number, { outOfOrderWindowMs }: WriteBatch, late: number[]): boolean {
     if (behindMs === 0) return false
@@ -568,7 +570,7 @@ export class Endpoint {
     const behindMs = metrics.highestSentMs === 0 ? 0 : (this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs) - metrics.highestSentMs
     const desired = this.#rates.desired(metrics, tookMs, this.#writeShards.length, behindMs)
     this.#share(metrics.all.shardsDesired, desired)
-    // more write shards would not help while the receiver does not answer
+    // More write shards would not help while requests fail. After a restart, the number must match the stored positions at first.
     if (this.#reading.state !== 'following' || this.#writeShards.some((writeShard) => writeShard.isFailing)) return
     this.#wantedWriteShards = desiredWriteShards(desired, this.#writeShards.length, behindMs, options.queue)
   }

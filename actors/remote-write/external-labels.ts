@@ -1,3 +1,4 @@
+// Adds `external_labels` to a series before remote write relabels and sends it.
 import { compareText, type Labels } from '../../src/model/labels.ts'
 
 /** Merges both sets, sorted. The series' own labels take precedence. */

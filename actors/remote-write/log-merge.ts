@@ -1,5 +1,5 @@
-// Reads the records of all log shards in the order in which they were written, according to their clocks. An endpoint with a backlog of hours must not send
-// one shard after the other, because receivers reject samples that are much older than their newest one.
+// Reads the records of all log shards in the order of the times at which they were written. An endpoint with a backlog of hours must not
+// send one shard after the other, because receivers reject samples that are much older than their newest one.
 import type { Logger } from '../../src/base/logger.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Log, LogReadFailure, LogRecord } from '../../cluster/ports.ts'
@@ -9,11 +9,11 @@ export type SendableLog = Pick<Log, 'read' | 'end'> &
   Readonly<{
     /** Whether other nodes write to the log too: then the samples of a series may come from several nodes, and late. */
     isShared?: boolean
-    /** For a log with only one shard, which is number 0 for its reader: the shard's real number, for messages. */
+    /** If one shard of a hive is presented as a single-shard log, this is its real number, for log messages. */
     shardShown?: number
-    /** How long a reader waits at the end of the log. */
+    /** The poll interval at the end of the log. */
     pollMs?: number
-    /** The receiver may already have some samples of requests up to this record: if it rejects such a request, the request is divided and sent again. */
+    /** Up to this offset, the receiver may already have some of the samples. A request that it rejects is split and sent again. */
     repeatedUntil?: number
   }>
 
@@ -73,7 +73,7 @@ export class LogMerge {
       const { done, value } = await source.records.next()
       if (done === true) {
         source.records = null
-        // the log's end may be known before its last records have arrived
+        // The iterator may predate the newest records, so a new one is opened. If that is empty too, they have not arrived yet.
         return isOpened ? undefined : await this.#fill(source)
       }
       source.head = value

@@ -1,8 +1,10 @@
-// `remote_write`: runs an endpoint for each entry (endpoint.ts). The log is kept from the first record that any endpoint needs, within
-// limits, and the progress of all endpoints is stored on disk.
+// Runs an endpoint (endpoint.ts) for each entry of `remote_write`, stores their progress, and retains the part of the log that they still
+// need, up to limits of size and age. Records refer to series by number, so reading must start at a base: a checkpoint of these refs
+// (announced.ts). An endpoint starts at the last base before its position. New bases are added from time to time, and obsolete ones are
+// removed together with the log before them.
 //
-//   bases of a shard   ──●────────────●────────────●──▶ log      an endpoint starts reading at the last base before its position. New bases are added
-//                        └ kept from here    position ┘             from time to time; unnecessary ones are removed, with the log before them
+//   bases of a shard   ──●────────────●────────────●──▶ log
+//                        └ kept from here    position ┘
 import { smallest } from '../../src/base/extremes.ts'
 import { Serial } from '../../src/base/serial.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
@@ -33,7 +35,7 @@ import { sendingClient } from './signed-client.ts'
 
 /** A log that keeps all records that its readers need. */
 export interface RetainedLog extends SendableLog {
-  /** The last record of every shard when the program started, after which no older ref is valid. Infinity if other nodes write to the log too. */
+  /** The last offset of each shard at startup. Refs announced up to there are no longer valid. Infinity if the log is shared. */
   readonly endsAtOpen: readonly number[]
   readonly bytes: number
   /** Whether the log accepts no further records, because it keeps too many. */
@@ -43,14 +45,14 @@ export interface RetainedLog extends SendableLog {
   readonly beginNew?: number | undefined
   /** The first record that still exists. */
   first(shard: number): number
-  /** Whether a record has been deleted and its samples are read from the storage instead. Reading it requires no base. */
+  /** Whether the record was lost with an earlier log and is rebuilt from the storage. Reading such a record requires no base. */
   isMadeAnew?(offset: number): boolean
   keepFrom(shard: number, offset: number): Promise<void>
 }
 
 export type RemoteWriteDependencies = Readonly<{
   log: RetainedLog
-  /** Returns the series that the refs of a shard stand for. */
+  /** Takes a new base of a shard. */
   announced: (shard: number) => Promise<Base>
   /** The metadata of all scraped metrics, with one entry for each. */
   metadata: () => Promise<readonly SentMetadata[]>
@@ -74,7 +76,10 @@ export type RemoteWriteDependencies = Readonly<{
   ageMsMax?: number
 }>
 
-/** How much of the log is kept for endpoints with a backlog. `newBaseAgeMs`: without a backlog, it is kept for little longer than this. */
+/**
+ * Limits of the log that is retained for endpoints with a backlog. A new base is taken when the log has grown by `newBaseBytes`, or after
+ * `newBaseAgeMs`; without a backlog, the log is retained for little longer than that.
+ */
 export type KeepingBounds = Readonly<{ bytesMax: number; ageMsMax: number; newBaseBytes: number; newBaseAgeMs?: number }>
 export const defaultBounds: KeepingBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }
 
@@ -123,12 +128,12 @@ export class RemoteWrite {
 
   async #apply(all: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
     const wanted = all.map((options, i) => {
-      // several entries without a name may have the same URL; each has a key of its own
+      // Several unnamed entries may have the same URL, but each needs its own key.
       const url = redactUrl(options.url)
       const key = options.name || (all.findIndex((other) => other.name === '' && other.url === options.url) === i ? url : `${url} ${i}`)
       return { key, url, identity: [options, externalLabels] as const }
     })
-    // invalid credentials reject the configuration before anything changes
+    // Clients are created first, so that invalid credentials reject the configuration before anything changes.
     const clients = this.#clientsFor(wanted)
     const known = (this.#known ??= this.#file.read(this.#shards))
     const same = (running: Running): boolean =>
@@ -180,12 +185,12 @@ export class RemoteWrite {
     for (let shard = 0; shard < this.#shards; shard++) await this.#deps.log.keepFrom(shard, Infinity)
   }
 
-  /** Reads the bases on disk, and adds one at the end of the log before the restart, where no refs were valid. */
+  /** Loads the bases on disk, and adds an empty one where the log ended at startup, because a restart invalidates all refs. */
   async #openBases(): Promise<void> {
     const { log, clock } = this.#deps
     for (let shard = 0; shard < this.#shards; shard++) {
       const end = log.endsAtOpen[shard]!
-      // prevents records from being deleted during this function
+      // This prevents records from being deleted while the bases are loaded.
       await log.keepFrom(shard, log.first(shard))
       const found = this.#file.bases(shard)
       for (const offset of found) if (offset + 1 < log.first(shard) || offset > end) this.#file.removeBase(shard, offset)
@@ -200,7 +205,7 @@ export class RemoteWrite {
 
   async #takeBase(shard: number): Promise<void> {
     const base = await this.#deps.announced(shard)
-    // from now on, the log is kept from this base, independent of snapshots
+    // From now on, the log is retained from this base, even if a snapshot of the head no longer needs it.
     if (this.#bases[shard]!.length === 0) await this.#deps.log.keepFrom(shard, base.offset + 1)
     if (this.#bases[shard]!.at(-1)?.offset === base.offset) return
     const takenMs = this.#deps.clock.nowMs()
@@ -249,7 +254,7 @@ export class RemoteWrite {
       try {
         if (running !== null) return this.#file.note(key, running.endpoint.positions())
       } catch {
-        // the disk is full: the next save logs this. After a crash, more requests than necessary are sent again
+        // The disk may be full, which the next save logs. The only harm is that more requests are resent after a crash.
       }
     }
     const isBeside = options.metadata.send && options.protobufMessage !== 'prometheus.WriteRequest'
@@ -267,7 +272,7 @@ export class RemoteWrite {
     return running
   }
 
-  /** The last base before the positions for every shard. If it no longer exists, the endpoint continues after the oldest base. */
+  /** Finds the last base before the positions in each shard. If there is none, the endpoint skips ahead to the oldest readable base. */
   #basesFor(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
     const from = { done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
@@ -325,7 +330,7 @@ export class RemoteWrite {
     const isOld = (takenMs: number): boolean => clock.nowMs() - takenMs > (isFull ? fullAgeMsMax : ageMsMax)
     const isDue = (bases: readonly KnownBase[]): boolean => {
       const { takenMs } = bases.at(-1)!
-      // with three or more bases, an endpoint has a backlog
+      // Three or more bases mean that an endpoint has a backlog, so another base would not release any of the log.
       return (isFull && isOld(takenMs)) || (bases.length < 3 && clock.nowMs() - takenMs > newBaseAgeMs)
     }
     if (log.bytes - this.#bytesAtBase >= newBaseBytes || this.#bases.some(isDue)) {
@@ -348,7 +353,7 @@ export class RemoteWrite {
     for (const [shard, bases] of this.#bases.entries()) {
       const needed = smallest(Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))))
       await this.#writeAgain(shard, bases)
-      // after a crash, only bases on disk are available
+      // A base replaces its predecessor only once it is on disk, where it survives a crash, unless the log is too large.
       const isUseful = (base: KnownBase): boolean => base.offset < needed && (base.unwritten === undefined || tooMuch)
       while (bases.length > 1 && isUseful(bases[1]!)) this.#file.removeBase(shard, bases.shift()!.offset)
       await log.keepFrom(shard, bases[0]!.offset + 1)
@@ -367,7 +372,7 @@ export class RemoteWrite {
     for (const { metrics } of this.#running) metrics.remove()
   }
 
-  /** Sends all samples that were read, while the receivers answer and until the deadline. The rest is sent after the next start. */
+  /** Flushes the samples that were read, until a request fails or the deadline passes. The rest is sent after the next start. */
   stop(deadlineMs = this.#deps.flushDeadlineMs): Promise<void> {
     return this.#changes.run(async () => {
       this.#timer?.cancel()
@@ -386,7 +391,7 @@ export class RemoteWrite {
   }
 }
 
-/** Moves all positions in a shard before `offset` to it. */
+/** Advances every position in the shard to at least `offset`. */
 function raise({ done, sending }: EndpointPositions, shard: number, offset: number): void {
   for (const row of [...done, ...sending]) {
     if (row[shard * 2]! >= offset) continue

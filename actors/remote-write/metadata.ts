@@ -1,5 +1,5 @@
-// Regularly sends types and help texts of scraped metrics in separate requests, the form of version 1. They are
-// not in the log; if a request fails, the next round replaces it. Source: prometheus storage/remote/metadata_watcher.go.
+// Periodically sends the types and help texts of scraped metrics in separate requests, as remote write 1.0 does. Metadata is not in the
+// log; if a request fails, the next round makes up for it. Source: prometheus storage/remote/metadata_watcher.go.
 import { Cancel } from '../../src/base/cancel.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
@@ -52,7 +52,7 @@ export class MetadataSender {
     const { all } = metrics
     const { minBackoffMs, maxBackoffMs } = options.queue
     const body = encodeSnappy(encodeWriteV1([], entries))
-    // retries until the next round, which has newer metadata
+    // Retries end at the next round, which has newer metadata.
     const untilMs = clock.monotonicMs() + options.metadata.sendIntervalMs
     let backOffMs = Math.max(1, minBackoffMs)
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {

@@ -1,3 +1,5 @@
+// The metrics of remote write. RemoteWriteMetrics registers them once, and EndpointMetrics updates the series of one endpoint.
+// A row is the set of series with one `remote_name` and `url`. In a hive, each shard has its own endpoint, and they share a row.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import type { HistogramMetric, MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 
@@ -20,7 +22,9 @@ const byKind = <T>(make: (kind: SampleKind) => T): Readonly<Record<SampleKind, T
   histograms: make('histograms'),
 })
 
-/** The metrics of remote write, with Prometheus' names. Source: prometheus storage/remote/queue_manager.go, write.go, tsdb/wlog/watcher.go. */
+/**
+ * The metrics of remote write, with Prometheus' names. Source: prometheus storage/remote/queue_manager.go, write.go, tsdb/wlog/watcher.go.
+ */
 export class RemoteWriteMetrics {
   /** The number of entries that were read from the log. */
   readonly read: Readonly<Record<SampleKind, Numbers>>
@@ -61,7 +65,7 @@ export class RemoteWriteMetrics {
     const gauge = (name: string, help: string, labels = own): Numbers => registry.gauge(`prometheus_remote_storage_${name}`, help, labels)
     this.read = byKind((kind) => counter(`${kind}_in_total`, `${capital(kind)} in to remote storage, compare to ${kind} out for queue managers.`, [])) // prettier-ignore
     this.highest = gauge('highest_timestamp_in_seconds', 'Highest timestamp that has come into the remote storage via the Appender interface, in seconds since epoch. Initialized to 0 when no data has been received yet.', []) // prettier-ignore
-    // labels are not interned here
+    // Always 0, because Promhive does not intern labels.
     counter('string_interner_zero_reference_releases_total', 'The number of times release has been called for strings that are not interned.', []) // prettier-ignore
     this.total = byKind((kind) => counter(`${kind}_total`, `Total number of ${kind} sent to remote storage.`))
     this.failed = byKind((kind) => counter(`${kind}_failed_total`, `Total number of ${kind} which failed on send to remote storage, non-recoverable errors.`)) // prettier-ignore
@@ -93,7 +97,7 @@ export class RemoteWriteMetrics {
         'record_decode_failures',
         'Number of records read by the WAL watcher that resulted in an error when decoding.',
       ),
-      // always 0: an endpoint continues at its positions, and does not need notifications of writes
+      // Both are always 0: an endpoint resumes at its stored positions, and polls the log instead of being notified of writes.
       beforeTailing: watcher('samples_sent_pre_tailing', 'Number of sample records read by the WAL watcher and sent to remote write during replay of existing WAL.'), // prettier-ignore
       skipped: watcher('notifications_skipped', 'The number of WAL write notifications that the Watcher has skipped due to already being in a WAL read routine.'), // prettier-ignore
     }
@@ -138,13 +142,15 @@ export class EndpointMetrics {
   readonly #described: readonly Cell[]
   /** This endpoint's part of gauges that several endpoints share. */
   readonly #shares = new Map<Numbers, number>()
-  /** For calculating the number of write shards: entries that were sent or rejected, the time this took, and entries that relabeling dropped. */
+  /**
+   * Inputs for the number of write shards: entries sent or rejected, the time this took, and entries dropped by relabeling.
+   */
   out = 0
   outMs = 0
   droppedByRules = 0
   highestSentMs = 0
 
-  /** @param isSecond whether the endpoint uses version 2, which has counters for samples with metadata. Version 1 has counters for requests with metadata. */
+  /** @param isSecond true for remote write 2.0, which counts samples with metadata. Version 1 counts separately sent metadata. */
   constructor(all: RemoteWriteMetrics, name: string, url: string, isSecond = false) {
     this.all = all
     this.#own = [name, url]
@@ -179,7 +185,9 @@ export class EndpointMetrics {
     this.#shares.set(metric, value)
   }
 
-  /** Counts entries that were read from the log. All endpoints read the same entries, so the total is that of the most advanced endpoint. */
+  /**
+   * Counts entries that were read from the log. All endpoints read the same entries, so the total is that of the most advanced endpoint.
+   */
   read(kind: SampleKind, count: number): void {
     const all = this.all.read[kind]
     this.#read[kind] += count
@@ -220,7 +228,7 @@ export class EndpointMetrics {
     this.of(this.all.bytes).inc(bytes)
   }
 
-  /** Counts the metadata of a request, independent of its success. `described`: see WriteRequestBuilder. */
+  /** Counts the metadata of a request, whether or not it succeeds. `described`: see WriteRequestBuilder. */
   describe(described: Uint32Array): void {
     for (const [i, cell] of this.#described.entries()) {
       const bit = 1 << (i % 3)

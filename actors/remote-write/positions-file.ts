@@ -1,15 +1,16 @@
-// The files with which remote write continues after a restart or a crash:
+// Stores the files from which remote write resumes after a restart or a crash. They are in ‹data›/promhive/remote-write:
 //
-//   ‹data›/promhive/remote-write/places.json          the progress of all endpoints, written every few seconds
-//   ‹data›/promhive/remote-write/now-‹endpoint›.json   the progress of one endpoint, written before each request but not synced: it survives a crash of the program,
-//                                                     but not of the machine. With this file, a request that was being sent during the crash is sent again
-//                                                     unchanged: a receiver that already has some of a request's samples would reject the others too
-//   ‹data›/promhive/remote-write/base-‹shard›-‹offset›   the series that the refs of a shard stand for after a record of its log: a reader can
-//                                                     start there
-//   ‹data›/promhive/remote-write/sent-‹shard›.json     in a hive: the progress of a shard when this node ended
+//   places.json             the progress of all endpoints, written every few seconds
+//   now-‹endpoint›.json     a note with the progress of one endpoint, written before each request. It is not synced, so it survives
+//                           a crash of the program but not of the machine. It allows a request that was in flight to be resent
+//                           unchanged: a receiver that already has some of a request's samples would reject the others too
+//   base-‹shard›-‹offset›   a base: the series refs of a shard that are valid after this record of its log (announced.ts).
+//                           A reader can start there
+//   sent-‹shard›.json       in a hive, the progress of a shard when this node shut down
 //
-//   base   u32 magic "PRB1" · u32 CRC32C of the rest · f64 takenMs · f64 publisher · f64 sequence · (u32 length, bytes) for each record. Little-endian.
-//          If there are several publishers, u32 2^32−1 · f64 publisher · f64 sequence precedes the records of each further one; publisher −1 means that there is none
+//   base   u32 magic "PRB1" · u32 CRC32C of the rest · f64 takenMs · f64 publisher · f64 sequence · (u32 length, bytes) for each record.
+//          Little-endian. Publisher −1 means that there is none.
+//          The records of each further publisher are preceded by u32 2^32−1 · f64 publisher · f64 sequence.
 import { ByteWriter, utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -21,7 +22,7 @@ import type { EndpointPositions } from './positions.ts'
 
 export const baseMagic = 0x31425250
 const headBytes = 32
-/** Replaces the length of a record. */
+/** Stands in place of a record's length, and marks the start of the next publisher. */
 const nextPublisher = 0xffffffff
 const rowsShape = list(list(integer))
 const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape })
@@ -33,7 +34,7 @@ export interface PositionStore {
   read(shards: number): Map<string, EndpointPositions>
   /** Stores the progress. Returns the progress that is durable. */
   write(endpoints: ReadonlyMap<string, EndpointPositions>, isEnding: boolean): Promise<ReadonlyMap<string, EndpointPositions>>
-  /** Called before a request is sent. May return a promise, which resolves to true when the request may be sent, and to false to be called again. */
+  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
   note(key: string, positions: EndpointPositions): void | Promise<boolean>
   forget(key: string): void
   /** The offsets of a shard's bases, in ascending order. */
@@ -54,7 +55,7 @@ export class PositionsFile implements PositionStore {
   readonly #directory: string
   readonly #logger: Logger
   #written = ''
-  /** A counter for notes: of two notes about an endpoint, the one with the higher turn is newer. */
+  /** A sequence number for stored progress: of two entries for an endpoint, the one with the higher number is newer. */
   #turn = 0
   /** Open files by endpoint. */
   readonly #notes = new Map<string, { readonly file: DiskFile; length: number }>()
@@ -80,7 +81,7 @@ export class PositionsFile implements PositionStore {
         if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(take)
         else if (/^now-.*\.json$/.test(name)) take(entryShape(parsed(name), ''))
       } catch (thrown) {
-        // other files are not synced, so they may be incomplete after a crash of the machine
+        // The other files are not synced, so they may be incomplete after a crash of the machine.
         if (name === 'places.json')
           this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')
       }
@@ -110,7 +111,8 @@ export class PositionsFile implements PositionStore {
       note = { file: this.#disk.open(this.#noteOf(key), 'create'), length: 0 }
       this.#notes.set(key, note)
     }
-    // overwrites the file in place and pads it with spaces: replacing a file makes file systems write it to disk immediately, which takes a hundred times as long
+    // The file is overwritten in place and padded with spaces. Replacing it would make the file system flush it to disk, which takes a
+    // hundred times as long.
     const text = JSON.stringify(this.#entry(key, positions)).padEnd(note.length)
     note.length = text.length
     note.file.write(utf8Bytes(text), 0)
@@ -149,7 +151,7 @@ export class PositionsFile implements PositionStore {
     await disk.syncNames(this.#directory)
   }
 
-  /** The progress of a hive's shard when this node ended, which is used if no other node knows it; null if unknown. */
+  /** The progress of a hive's shard when this node shut down. It is used if no other node knows the progress. Null if unknown. */
   readSent(shard: number): Uint8Array | null {
     const path = this.#sentOf(shard)
     return this.#disk.exists(path) ? this.#disk.read(path) : null

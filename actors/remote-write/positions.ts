@@ -1,8 +1,9 @@
-// A reader's position in several log shards: two numbers for each, the record and the first entry in it that has not been handled.
+// Describes how far remote write has come in the log. `Positions` has two numbers for each log shard: the offset of a record, and the index
+// of the first entry (sample) in it that has not been handled.
 export type Positions = Float64Array
 /** The progress of an endpoint: a row for each write shard, or a single row if nothing was pending. */
 export type EndpointPositions = Readonly<{
-  /** All entries before these positions have been answered. */
+  /** All entries before these positions are done: the receiver accepted or rejected them, or they were dropped. */
   done: readonly Positions[]
   /** The entries between `done` and these positions belong to the request that was being sent; equal to `done` if there was none. */
   sending: readonly Positions[]

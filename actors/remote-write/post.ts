@@ -12,7 +12,7 @@ export type PostDependencies = Readonly<{ options: RemoteWriteOptions; client: H
 export type Outcome =
   Readonly<{ kind: 'taken' }> | Readonly<{ kind: 'refused'; why: string }> | Readonly<{ kind: 'retry'; why: string; afterMs: number }>
 
-/** Answers of receivers are short. */
+/** Receivers send only short responses. */
 const responseBytesMax = 1 << 20
 const shownBytes = 512
 
@@ -58,7 +58,7 @@ export async function post(
   }
   if (status >= 200 && status < 300) {
     if (!message.version.startsWith('2') || written > 0) return { kind: 'taken' }
-    // source: remote write 2.0, "Required Written Response Headers"
+    // A 2.0 receiver must say how much it has written. Source: remote write 2.0, "Required Written Response Headers".
     return {
       kind: 'refused',
       why: `server returned HTTP status ${status}, but does not confirm that it has written anything: it may only support version 1`,

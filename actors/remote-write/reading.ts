@@ -1,7 +1,8 @@
-// Determines which entries of the log an endpoint sends. The receiver may have got the requests that were being sent when the program ended. They are repeated
-// unchanged, because a receiver that has some of a request's samples rejects all of it. Then the endpoint skips entries that were answered before the restart.
+// Determines which log entries an endpoint sends after a restart. Requests that were in flight may have reached the receiver. They are
+// repeated unchanged, because a receiver that has some of a request's samples rejects all of it. Then the endpoint skips the entries that
+// were acknowledged before the restart, and finally follows the log and sends everything.
 //
-//   repeating ──all requests answered──▶ skipping ──read past all answered entries──▶ following
+//   repeating ──all requests completed──▶ skipping ──read past all acknowledged entries──▶ following
 import { isBefore, type EndpointPositions, type Positions } from './positions.ts'
 
 export type Reading =
@@ -16,12 +17,12 @@ export function begun(positions: EndpointPositions): Reading {
   return isUnderWay ? { state: 'repeating', positions } : { state: 'skipping', done: positions.done }
 }
 
-/** Must be called when all repeated requests have been answered. */
+/** Must be called when all repeated requests have completed. */
 export function repeated(reading: Reading): Reading {
   return reading.state === 'repeating' ? { state: 'skipping', done: reading.positions.sending } : reading
 }
 
-/** @param at the reader's current positions. */
+/** Switches from skipping to following once the reader's positions `at` have passed all acknowledged entries. */
 export function readTo(reading: Reading, at: Positions): Reading {
   if (reading.state !== 'skipping') return reading
   const isPast = (row: Positions): boolean =>

@@ -1,5 +1,5 @@
 // The series of one endpoint with their encoded labels, after external labels and relabeling. Labels are encoded once, when the log
-// announces a series; samples refer to series by number. Stored in columns and pages, without an object per series.
+// announces a series; samples refer to series by number. They are stored in columns and pages, without an object per series.
 import { growTo } from '../../src/base/grow-column.ts'
 import type { SeriesForm } from '../../protocols/remote/write-request.ts'
 
@@ -31,8 +31,8 @@ export class SentSeries {
   readonly #shared: SharedNumbers | null
 
   /**
-   * @param isShared several publishers may announce the same series, simultaneously or in turn. It is a single series here, so that samples that two of them write for
-   * the same time are sent once.
+   * @param isShared several nodes may announce the same series, simultaneously or in turn. It is then stored once, so that samples that two
+   * of them write for the same timestamp are sent only once.
    */
   constructor(isShared = false) {
     this.#shared = isShared ? new SharedNumbers() : null
@@ -131,7 +131,10 @@ export class SentSeries {
 /** How long a series is kept after its last publisher has released it, because another node may continue it. */
 const keptMs = 600_000
 
-/** Counts the publishers of each series. A series without publishers is kept for a while, so that the next publisher's samples must be newer than its last one. */
+/**
+ * Counts the publishers (writing nodes) of each series. A series without any is kept for a while, so that its newest timestamp is still
+ * known if another node continues it.
+ */
 class SharedNumbers {
   readonly #byHash = new Map<number, number | number[]>()
   readonly #holders = new Map<number, number>()
@@ -162,7 +165,7 @@ class SharedNumbers {
     }
     while (this.#left[this.#next] !== undefined && this.#left[this.#next]!.atMs <= nowMs - keptMs) {
       const { series: one, atMs } = this.#left[this.#next++]!
-      // another publisher may have used the series since, and may have released it later
+      // Another publisher may have used the series since, and may have released it later.
       if (this.#holders.get(one) === 0 && this.#leftMs.get(one) === atMs) gone(one)
     }
     if (this.#next < 1024 || this.#next * 2 < this.#left.length) return

@@ -1,5 +1,5 @@
-// The metadata that version 2 sends with each series: type, help and unit of its metric, as reported by targets. Targets are queried while unknown names
-// appear, and rarely if that never ends: results of rules and reports about scrapes have no metadata.
+// Caches the metadata that remote write 2.0 sends with each series: the type, help and unit of its metric, as reported by targets. An
+// unknown name triggers a refresh. Refreshes back off, because some series never have metadata, such as rule results and `up`.
 import type { MetricType } from '../../src/model/metadata.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
@@ -16,13 +16,15 @@ const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
   _info: ['info'],
 }
 
-/** How long metadata is kept after the last report: targets stop reporting a metric when its series end, but stale markers are sent later. */
+/**
+ * How long metadata is kept after its last report. The staleness markers of a metric are sent after targets stop reporting it.
+ */
 const keptMs = 10 * 60_000
 
 export type SeriesMetadataDependencies = Readonly<{
   metadata: () => Promise<readonly SentMetadata[]>
   clock: Clock
-  /** The maximum time between two queries while there are unknown names. */
+  /** The maximum time between two refreshes while there are unknown names. */
   everyMs: number
 }>
 
@@ -34,7 +36,7 @@ export class SeriesMetadata {
   #askedMs = -Infinity
   #waitMs = 500
   #asking: Promise<void> | null = null
-  /** The start time of the last completed query. */
+  /** The start time of the last successful refresh. */
   #knownMs = -Infinity
 
   constructor(deps: SeriesMetadataDependencies) {
@@ -55,7 +57,7 @@ export class SeriesMetadata {
     return family !== undefined && types!.includes(family.type) ? family : null
   }
 
-  /** Waits until all metadata that targets reported before a time (of the wall clock) is known, if they answer. Queries targets at most once per second. */
+  /** Refreshes the cache unless it is newer than this wall-clock time. Waits so as to refresh at most once per second. */
   async since(appendedMs: number): Promise<void> {
     const { clock } = this.#deps
     if (this.#knownMs > appendedMs) return

@@ -1,4 +1,4 @@
-// HTTP clients for endpoints that require a cloud account: `sigv4`, `azuread`, `google_iam`. They add authorization headers to each request.
+// Creates the HTTP client of an endpoint. With `sigv4`, `azuread` or `google_iam`, it adds authorization headers to each request.
 import { assert } from '../../src/base/assert.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
@@ -39,7 +39,7 @@ export function sendingClient(options: RemoteWriteOptions, http: Http, ports: Lo
   return sigv4 === null ? client : awsClient(client, sigv4, http, ports, userAgent)
 }
 
-/** Returns the client with signatures for AWS. */
+/** Wraps a client so that it signs its requests with AWS SigV4. */
 export function awsClient(client: HttpClient, sigv4: SigV4Options, http: Http, ports: LoginPorts, userAgent: string): HttpClient {
   const account = new AwsAccount(sigv4, ports)
   return signed(

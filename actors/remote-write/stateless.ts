@@ -1,5 +1,5 @@
-// `mode: stateless` of remote write guarantees that the metadata of every series is complete, so receivers need not remember earlier requests. Samples without
-// this metadata are not sent. Source: prometheus storage/remote/queue_manager.go.
+// `mode: stateless` of remote write guarantees that the metadata of every series is complete, so receivers need not remember earlier
+// requests. Samples without this metadata are not sent. Source: prometheus storage/remote/queue_manager.go.
 import { labelValue, metricName, type Labels } from '../../src/model/labels.ts'
 import { isMetricType, metricTypeLabel, type Metadata } from '../../src/model/metadata.ts'
 import type { DropReason } from './metrics.ts'
@@ -26,7 +26,11 @@ export class StatelessSeries {
     else this.#totals.delete(series)
   }
 
-  /** Why a sample must not be sent; null if it may. Stale markers of native histograms are floats too. @param startTimeMs 0 if unknown. */
+  /**
+   * Returns the reason for dropping a sample, or null if it may be sent.
+   * @param kind `end` is a staleness marker, which may be a float even for a native histogram.
+   * @param startTimeMs 0 if unknown.
+   */
   refuses(series: number, kind: 'float' | 'histogram' | 'end', startTimeMs: number): DropReason | null {
     const known = this.#known[series] ?? '='
     const type = known.startsWith('=') ? (this.#metadataOf(known.slice(1))?.type ?? 'unknown') : known

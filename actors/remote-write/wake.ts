@@ -1,3 +1,4 @@
+// An interruptible sleep for the loops of remote write. A wake-up that comes before the sleep is not lost.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 
 /** Lets a loop sleep until `now` is called. */

@@ -1,4 +1,5 @@
-// Determines the number of an endpoint's write shards. Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
+// Determines how many write shards (parallel senders) an endpoint needs, from moving averages of its throughput and from its backlog.
+// Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { EndpointMetrics } from './metrics.ts'
 
@@ -45,7 +46,7 @@ export class WriteShardRates {
 export function desiredWriteShards(desired: number, writeShards: number, behindMs: number, queue: RemoteWriteOptions['queue']): number {
   if (desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)) return writeShards
   const wanted = Math.ceil(desired)
-  // with fewer write shards, the backlog would grow
+  // With fewer write shards, the backlog would grow.
   if (wanted < writeShards && behindMs > ratesEveryMs) return writeShards
   return Math.min(Math.max(wanted, queue.minShards, 1), Math.max(queue.maxShards, 1))
 }

@@ -1,8 +1,9 @@
-// A remote-write shard (Prometheus' term, unrelated to storage shards): one of the parallel senders of an endpoint. It builds a request, and sends complete ones from a bounded queue, one after the
-// other. All samples of a series go through the same write shard, so they arrive in order.
+// A remote-write shard (Prometheus' term, unrelated to storage shards) is one of the parallel senders of an endpoint. It batches samples
+// into requests, and sends these one at a time from a bounded queue. All samples of a series go through the same write shard, so they
+// arrive in order. After each request, it advances its positions in the log, from which a restart resumes.
 //
 //   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
-//                                                                    │ ▲
+//                                                                      │ ▲
 //                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
 import { Cancel } from '../../src/base/cancel.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -46,7 +47,9 @@ export type WriteShardDependencies = Readonly<{
 }>
 
 export class WriteShard {
-  /** All entries before these positions have been handled. Not updated while nothing is pending, because then the reader's positions apply. */
+  /**
+   * All entries before these positions have been handled. Not updated while nothing is pending, because then the reader's positions apply.
+   */
   positions: Positions
   readonly builder: WriteRequestBuilder
   readonly #deps: WriteShardDependencies
@@ -71,7 +74,7 @@ export class WriteShard {
   isFailing = false
   readonly ended: Promise<void>
 
-  /** @param isHeld the added entries are those of a request that was being sent when the program ended: until `release`, they become one request. */
+  /** @param isHeld rebuilds a request that was in flight when the program stopped: all entries added until `release` form one request. */
   constructor(deps: WriteShardDependencies, positions: Positions, isHeld = false) {
     this.#isHeld = isHeld
     this.#deps = deps
@@ -109,7 +112,10 @@ export class WriteShard {
     this.#wake.now()
   }
 
-  /** Begins a separate request for late samples, because a receiver that does not accept them rejects the whole request. Must be called before `at` changes. */
+  /**
+   * Begins a separate request for late samples, because a receiver that does not accept them rejects the whole request. Must be called
+   * before `at` changes.
+   */
   separate(isLate: boolean): void {
     if (this.isLate === isLate) return
     this.isLate = isLate
@@ -170,7 +176,7 @@ export class WriteShard {
     }
   }
 
-  /** Repeats the request until it is answered or dropped. Returns false if the write shard ends before. */
+  /** Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops first. */
   async #send(request: Request): Promise<boolean> {
     const { body, bytes, described, counts, newestMs } = request
     const { clock, options, metrics, logger, builder } = this.#deps
@@ -202,7 +208,7 @@ export class WriteShard {
       if (outcome.kind === 'refused' && request.after[0]! <= (this.#deps.log.repeatedUntil ?? 0)) {
         const parts = splitRequest(body, builder.version)
         if (parts === null) return true
-        // metadata has already been counted
+        // The metadata has already been counted.
         const rest = { ...request, described: new Uint32Array(described.length) }
         for (const [i, part] of parts.entries()) if (!(await this.#send({ ...rest, body: part, counts: halfOf(counts, i) }))) return false
         return true

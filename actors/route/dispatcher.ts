@@ -44,13 +44,13 @@ export class Dispatcher {
     return this.all().sort((a, b) => compareLabelSets(a.labels, b.labels) || compareText(a.route.receiver, b.route.receiver))
   }
 
-  /** See RouteActor. */
+  /** Flushes the group with this key now; see `RouteActor.flushNow`. */
   async flushNow(key: string): Promise<boolean> {
     const found = await Promise.all(Array.from(this.#routes.values(), (actor) => actor.flushNow(key)))
     return found.includes(true)
   }
 
-  /** To be called when all alerts of the previous dispatcher have been added. */
+  /** Releases the previous dispatcher's routes. To be called when all its alerts have been added to this one. */
   forgetBefore(): void {
     for (const actor of this.#routes.values()) actor.forgetBefore()
   }

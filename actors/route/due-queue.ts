@@ -1,3 +1,5 @@
+// The priority queue in which a route keeps its alert groups, so that one timer serves all of them.
+
 /** Groups sorted by the time at which they are due, in a binary heap. */
 export class DueQueue<T extends { readonly dueMs: number }> {
   readonly #heap: T[] = []

@@ -1,4 +1,5 @@
-// A route: groups its alerts, and flushes each group when it is due.
+// The actor for one route of Alertmanager's routing tree. It groups alerts by the route's `group_by` labels, and flushes each group to the
+// notification pipeline: first after `group_wait`, then every `group_interval`. A group that is empty after a flush is removed.
 import type { Alert, AlertIdentity } from '../../src/alerting/alerts/alert.ts'
 import { alertGrouped } from '../../src/alerting/events/event-data.ts'
 import type { EventRecorder } from '../../src/alerting/events/recorder.ts'
@@ -23,7 +24,7 @@ export type RouteDependencies = Readonly<{
   startMs: number
 }>
 
-/** Timers are limited to some weeks, so a route without a due group wakes up once a day. */
+/** A timer cannot run for more than a few weeks, so longer waits are split into days. */
 const timerMsMax = 86_400_000
 const groupsPerTurn = 32
 
@@ -93,7 +94,7 @@ export class RouteActor implements RouteWork {
     const old = this.#before?.entryOf(group)
     if (old !== undefined && old.group.dueMs !== Infinity) {
       group.dueMs = old.group.dueMs
-      // If the previous route is notifying, waits for it, because afterwards there may be nothing new to say
+      // A flush that began before the reload must finish first, or the same notification could be sent twice.
       if (old.flushing === null) this.#enqueue(group)
       else void old.flushing.then(() => this.#enqueue(group))
       return
@@ -113,8 +114,9 @@ export class RouteActor implements RouteWork {
   }
 
   /**
-   * When a new group is flushed for the first time: `group_wait` after the start of its first alert, which all peers know. If this time has passed, the group may be older than
-   * this process or configuration. Then it continues with its earlier schedule, so that peers stay synchronized and nobody is notified early.
+   * Returns the time of a new group's first flush: `group_wait` after the start of its first alert, which all peers know. If this time has
+   * passed, the group may be older than this process or configuration. Then it continues with its earlier schedule, so that peers stay
+   * synchronized and nobody is notified early.
    */
   #firstDueMs(group: AlertGroup, alerts: readonly Alert[], nowMs: number): number {
     const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)
@@ -126,7 +128,9 @@ export class RouteActor implements RouteWork {
     return notifiedMs + Math.max(1, Math.ceil((nowMs - notifiedMs) / groupIntervalMs)) * groupIntervalMs
   }
 
-  /** Flushes a group now instead of when it is due. Resolves when receivers have been notified, if necessary; false if there is no such group. */
+  /**
+   * Flushes a group ahead of its schedule. Resolves when the flush is done, or to false if there is no such group.
+   */
   async flushNow(key: string): Promise<boolean> {
     const entry = [...this.#groups.values()].find(({ group }) => group.key === key)
     if (entry === undefined) return false
@@ -139,7 +143,7 @@ export class RouteActor implements RouteWork {
     return true
   }
 
-  /** To be called after a reload, when all alerts have been added. */
+  /** Releases the route from before a reload. To be called when all alerts have been added again. */
   forgetBefore(): void {
     this.#before = null
   }

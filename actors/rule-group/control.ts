@@ -1,5 +1,6 @@
+// The bus channel over which a node receives its rule groups.
 import type { RuleManagerOptions } from '../../src/rules/options.ts'
 import { channel } from '../../protocols/bus/control.ts'
 
-/** Gives a node all groups that it evaluates from now on. Answered when replaced and removed groups have ended. */
+/** Replaces all rule groups of a node. The response is sent when replaced and removed groups have stopped. */
 export const assignGroups = channel<RuleManagerOptions, null>('rules.assign')

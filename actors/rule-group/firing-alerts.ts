@@ -1,5 +1,6 @@
-// Every node of a hive announces to the others which alerts it sends. A node that takes over a rule group then continues them at once, also where the series ALERTS
-// was on nodes that have died together with the previous one. Otherwise Alertmanagers would take these alerts for resolved.
+// Every node of a hive broadcasts the alerts that it sends to Alertmanagers, and remembers those of the others. A node that takes over a
+// rule group can then keep its alerts firing, even if all replicas of the ALERTS series went down with the previous owner. Otherwise the
+// alerts would expire, and Alertmanagers would consider them resolved.
 import type { Bus } from '../../cluster/ports.ts'
 import { labelsKey } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -9,7 +10,7 @@ const subject = 'hive.alerts'
 /** A character takes up to three bytes, and NATS accepts 1 MiB by default. */
 const messageCharactersMax = 100_000
 const alertCharacters = 100
-/** The size of `all`: it is stored as one message. */
+/** The size limit for the result of `all`, which is stored as one NATS message. */
 const allCharactersMax = 300_000
 const sweepEveryMs = 60_000
 
@@ -63,7 +64,9 @@ export class FiringAlerts {
     return [...(this.#rules.get(rule)?.values() ?? [])].filter((alert) => this.#isValid(alert))
   }
 
-  /** The alerts of all rules, as many as fit into one message. Rules with few alerts come first, so that a flood of one rule displaces no others. */
+  /**
+   * As many alerts as fit into one message. Rules with few alerts come first, so that a flood from one rule displaces no others.
+   */
   all(): RuleAlerts[] {
     const rules = Array.from(this.#rules.keys(), (rule) => ({ rule, firing: this.of(rule) }))
     let characters = 0
@@ -76,7 +79,7 @@ export class FiringAlerts {
       .filter(({ firing }) => firing.length > 0)
   }
 
-  /** Adds alerts from another node's `all`, unless this node has later updates of them. */
+  /** Merges a stored result of `all` (stored-alerts.ts), except for alerts of which this node has a newer version. */
   recall(rules: readonly RuleAlerts[]): void {
     for (const { rule, firing } of rules) {
       const known = this.#rules.get(rule)
@@ -91,12 +94,12 @@ export class FiringAlerts {
   }
 
   #publish(update: AlertUpdate): void {
-    // without a connection, this node does not receive its own message
+    // The update is applied directly, because without a connection this node does not receive its own message.
     this.#hear(update)
     try {
       this.#bus.publish(subject, { body: update })
     } catch {
-      // the servers have a smaller limit: the next node relies on the series ALERTS
+      // NATS may have a smaller message limit. The group's next owner then relies on the ALERTS series.
     }
   }
 

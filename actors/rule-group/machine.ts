@@ -1,14 +1,18 @@
+// The state machine that decides when a rule group is evaluated. A slot is a scheduled evaluation time. See `ruleGroup` for the states.
 import { assign, fromPromise, setup } from 'xstate'
 import { slotBefore } from '../../src/rules/slots.ts'
 
 /** The rule group that the machine controls; GroupState in src/rules is one. `evaluate` and `restore` reject only because of bugs. */
 export interface GroupWork {
   readonly shouldRestore: boolean
-  /** Whether an evaluation since the last call of `lastSlot` was quick, or could not read samples. If the group is late then, that does not show that it is too slow. */
+  /**
+   * Whether an evaluation since the last `lastSlot` call was quick or could not read samples. If so, a late group is not simply too slow,
+   * and may catch up.
+   */
   readonly canCatchUp: boolean
   evaluate(slotMs: number): Promise<void>
   restore(): Promise<void>
-  /** The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage does not answer. */
+  /** The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage is unavailable. */
   lastSlot(sinceMs: number): Promise<number | null>
   /** Counts slots that passed while an evaluation took too long. */
   missed(slots: number): void
@@ -24,8 +28,8 @@ export type RuleGroupInput = Readonly<{
   /** The progress of a machine that failed. Later slots count as missed, except for the latest, which is evaluated. */
   before: RuleGroupProgress | null
   /**
-   * If another node has evaluated the group until now: the approximate time of its last evaluation. Its written samples are looked up to find the exact time. All later
-   * slots are then evaluated, each for its own time. Null: there was no other node.
+   * If the group is taken over from another node, the approximate time of its last evaluation there; otherwise null. The exact time is
+   * looked up in the samples that the group wrote. All later slots are then evaluated, each at its own timestamp.
    */
   takenOverMs: number | null
   /** Whether other nodes may evaluate the group instead of this one. */
@@ -41,9 +45,9 @@ type Context = RuleGroupInput &
   RuleGroupProgress & {
     /** The last slot to catch up with. */
     levelMs: number
-    /** Number of times that the storage did not answer when it was asked for the last evaluation of another node. */
+    /** The number of failed attempts to look up the previous owner's last evaluation. */
     lookups: number
-    /** Whether the group has caught up with missed slots, and has not been in time since. */
+    /** Whether the group has fallen behind its schedule, and has not been on time since. */
     isBehind: boolean
     stopping: boolean
     /** Called at the end of the running evaluation, if that was requested by a user. */
@@ -54,7 +58,9 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
   return slotBefore(nowMs(), intervalMs, phaseMs)
 }
 
-/** Number of evaluations before the `for` state is restored. By then, scrapes and earlier rules have written the samples that alerts need. */
+/**
+ * Number of evaluations before the `for` state is restored. By then, scrapes and earlier rules have written the samples that alerts need.
+ */
 const evaluationsBeforeRestore = 2
 /** How far back missed slots are evaluated. */
 const madeUpMs = 60_000
@@ -62,10 +68,10 @@ const lookupsMax = 6
 const lookupRetryMs = 1_000
 
 /**
- * The schedule of a rule group. Slots are at `phaseMs + k * intervalMs`; the first one is the next after the start. If an evaluation takes longer than the interval, the
- * latest slot that has passed is evaluated immediately afterwards, and those in between count as missed.
- * If nodes share the group, all slots are evaluated that passed while the group moved between nodes or its node stood still: immediately, one after the other. But a group that is
- * always too slow misses slots like any other.
+ * The schedule of a rule group. Slots are at `phaseMs + k * intervalMs`; the first one is the next after the start. If an evaluation takes
+ * longer than the interval, the latest slot that has passed is evaluated immediately, and those in between count as missed.
+ * In a hive, slots that passed while the group moved between nodes or its node was stalled are evaluated late, one after the other;
+ * `lookingBack` finds the last one that any node evaluated. A group that is always too slow still misses slots.
  * If the wall clock is set back by more than an interval, the group continues with the slots of the new time.
  *
  *   lookingBack, if another node had the group ──▶ waiting ──slots have passed──▶ lookingBack
@@ -85,7 +91,7 @@ export const ruleGroup = setup({
     lastSlot: fromPromise<number | null, { work: GroupWork; sinceMs: number }>(({ input }) => input.work.lastSlot(input.sinceMs)),
   },
   delays: {
-    // Never more than one interval, even if the wall clock changes
+    // The wait is never longer than one interval, even if the wall clock changes.
     untilSlot: ({ context: { slotMs, intervalMs, nowMs } }) => Math.min(intervalMs, Math.max(0, slotMs + intervalMs - nowMs())),
   },
   actions: {
@@ -146,7 +152,7 @@ export const ruleGroup = setup({
         onError: { target: 'lookingAgain', actions: assign({ lookups: ({ context }) => context.lookups + 1 }) },
       },
     },
-    // While the storage does not answer, rules could not be evaluated either
+    // Retrying delays nothing, because rules cannot be evaluated either while the storage is unavailable.
     lookingAgain: {
       on: { stop: 'stopped' },
       after: {

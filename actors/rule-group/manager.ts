@@ -1,3 +1,5 @@
+// Runs an actor (machine.ts) for each rule group of this node. In a hive, each group hashes to a work slot that one node owns, and groups
+// are started and stopped as the ownership changes.
 import { Serial } from '../../src/base/serial.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
@@ -54,7 +56,7 @@ const takeoverMs = 8_000
 const movedWaitMs = 2_000
 const expiringEveryMs = 5_000
 
-/** `actor` is null before the manager starts, because slots count from the start. After a failure, the machine gets a new state. */
+/** `actor` is null until the manager starts, because the schedule begins then. `state` is replaced after the machine has failed. */
 type Running = {
   state: GroupState
   readonly definition: string
@@ -63,8 +65,8 @@ type Running = {
 }
 
 /**
- * Runs all rule groups of a configuration. A reload does not interrupt unchanged groups, passes the state of changed ones to their successors, and ends the series of removed
- * ones after two of their intervals.
+ * Runs all rule groups of a configuration. A reload does not interrupt unchanged groups, passes the state of changed ones to their
+ * successors, and marks the series of removed ones stale after two of their intervals.
  * Source: prometheus rules/manager.go.
  */
 export class RuleManager {
@@ -114,8 +116,8 @@ export class RuleManager {
   }
 
   /**
-   * Applies a configuration. Resolves when replaced and removed groups have stopped. Rejects with PROMQL_PARSE if an expression is invalid, and then changes nothing.
-   * Before `start`, groups are only prepared. After `stop`, nothing happens.
+   * Applies a configuration. Resolves when replaced and removed groups have stopped. Rejects with PROMQL_PARSE if an expression is invalid,
+   * and then changes nothing. Before `start`, groups are only prepared. After `stop`, nothing happens.
    */
   apply(options: RuleManagerOptions): Promise<void> {
     return this.#changes.run(() => this.#apply(options))
@@ -128,19 +130,19 @@ export class RuleManager {
     if (this.#deps.share !== undefined && this.#expiring === null) this.#sendExpiringLater()
   }
 
-  /** In a hive, an evaluation may wait for other nodes for longer than its alerts are valid. */
+  /** Periodically resends alerts that are about to expire, because in a hive an evaluation may wait for other nodes for that long. */
   #sendExpiringLater(): void {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
     if (this.#stopped) return
     this.#expiring = clock.after(expiringEveryMs, () => {
-      // after this node has stood still, another one may have ended the alerts
+      // Nothing is resent after this node has stalled, because another node may have resolved the alerts meanwhile.
       if (clock.monotonicMs() - startMs < 2 * expiringEveryMs) for (const { state } of this.#groups.values()) state.sendExpiring()
       this.#sendExpiringLater()
     })
   }
 
-  /** Stops all groups, and cancels running queries. Series are not ended, because they continue after a restart. */
+  /** Stops all groups, and cancels running queries. No staleness markers are written, because the series continue after a restart. */
   stop(): Promise<void> {
     this.#stopped = true
     this.#unshare?.()
@@ -174,7 +176,7 @@ export class RuleManager {
     return asked.map(({ state }) => state.status())
   }
 
-  /** Follows an order to pause a group; see `pauseGroup` in protocols/bus/control.ts. */
+  /** Pauses or resumes a rule group; see `pauseGroup` in protocols/bus/control.ts. */
   pause(order: Pause): readonly RuleGroupStatus[] {
     this.#deps.pauses?.take([{ ...order, one: sharedFile(order.one) }])
     return this.#named(order.of, order.one).map(({ state }) => state.status())
@@ -187,7 +189,7 @@ export class RuleManager {
     )
   }
 
-  /** For long loops: lets other work of the thread run after every few milliseconds. */
+  /** Returns a function for long loops to await, which yields to the event loop every few milliseconds. */
   #pauses(): () => Promise<void> | undefined {
     const { clock } = this.#deps
     let startMs = clock.monotonicMs()
@@ -234,7 +236,7 @@ export class RuleManager {
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
     const moved = leaving.filter(([key]) => configured.has(key) && !wanted.has(key))
-    // An evaluation that waits for samples would delay the groups that come to this node. The next node makes up for its slot
+    // A slow evaluation of a departing group would delay the arriving groups, so it is cancelled. The new owner repeats it.
     const timer = moved.length === 0 ? null : this.#deps.clock.after(movedWaitMs, () => moved.forEach(([, { state }]) => state.cancel()))
     await Promise.all(leaving.map(([, group]) => this.#end(group)))
     timer?.cancel()
@@ -270,7 +272,7 @@ export class RuleManager {
       input: (failed) => {
         if (failed !== null) {
           group.state = group.state.successor(this.#environment, !failed.again)
-          // Answers the user who requested the evaluation that failed
+          // If a user requested the evaluation that failed, that request must not be left waiting.
           failed.snapshot.context.asker?.()
         }
         return {
@@ -298,7 +300,7 @@ export class RuleManager {
     await actor?.stop(Infinity)
   }
 
-  /** Waits for two intervals, because a renamed group or rule may write the same series again. */
+  /** Writes staleness markers for a removed group, but only after two intervals, because a renamed group may continue its series. */
   #endSeriesLater(state: GroupState): void {
     const { clock } = this.#deps
     const stoppedMs = clock.nowMs()
@@ -325,7 +327,7 @@ function outgoing(alert: Alert, expr: string, externalUrl: string): OutgoingAler
   }
 }
 
-/** The end of a file's path, which is the same on all nodes of a hive, although their directories may differ. */
+/** The base name of a rule file, which is the same on all nodes of a hive even if their directories differ. */
 function sharedFile(file: string): string {
   return file.slice(file.lastIndexOf('/') + 1)
 }

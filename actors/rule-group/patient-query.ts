@@ -1,14 +1,14 @@
-// Queries of rules in a hive. If samples cannot be read for a moment, rules wait, and are evaluated a little later, but for their own times. If this lasts longer,
-// they fail at once, like those of a lone node.
+// Retries the queries of rules in a hive. If samples are briefly unavailable, as during a failover, a rule waits and is evaluated late, but
+// at its original timestamp. If the outage lasts longer than `patienceMs`, queries fail without retries until one succeeds.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { QueryFunction } from '../../src/rules/querying.ts'
 
-/** Longer than it takes nodes to notice that another one is gone. */
+/** Longer than it takes nodes to notice that another one is down. */
 const patienceMs = 20_000
 const againMs = 500
 
-/** @param isWhole also waits if only some of the samples can be read, and returns these after a while. */
+/** @param isWhole also retries if the result is partial, and returns the partial result when the time is up. */
 export function patientQuery(query: QueryFunction, clock: Clock, isWhole = false): QueryFunction {
   /** Shared by all rules: those of a group run one after the other, and must not each wait for the whole time. */
   let failingSinceMs = Infinity

@@ -1,5 +1,6 @@
-// A node forgets the firing alerts (firing-alerts.ts) when it ends, and misses the updates while it is down. So one node stores them on the NATS servers, and a
-// node that returns reads them. It can then continue these alerts even if all other nodes are gone, together with the series ALERTS.
+// A node loses its list of firing alerts (firing-alerts.ts) when it stops, and misses updates while it is down or partitioned. So one node
+// stores the list in NATS, and a node that returns reads it. It can then keep these alerts firing even if all other nodes are down and the
+// ALERTS series is unavailable.
 import type { VersionedValue } from '../../cluster/ports.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -15,13 +16,13 @@ export type StoredAlertsDependencies = Readonly<{
 }>
 
 const pollEveryMs = 1_000
-/** Many alerts are stored less often. */
+/** Limits the write rate, so that a long list is stored less often. */
 const bytesPerMsMax = 100
 
 export class StoredAlerts {
   readonly #deps: StoredAlertsDependencies
   #readMs = -Infinity
-  /** What the servers have; null if another node may have written since. `changes`: the count of the updates that it contains. */
+  /** The state of the value in NATS; null if another node may have written it since. `changes` is `firing.changes` at the last write. */
   #stored: Readonly<{ version: number; isEmpty: boolean; changes?: number }> | null = null
   #pausedUntilMs = -Infinity
   #timer: Timer | null = null
@@ -41,7 +42,7 @@ export class StoredAlerts {
     const { membership, firing, clock } = this.#deps
     const nowMs = clock.monotonicMs()
     try {
-      // a node that has had contact since its last read has heard of everything that is stored
+      // A node that has been connected since its last read has received every update, and need not read again.
       if (!membership.isPartitioned && nowMs - this.#readMs > membership.hearingMs + 1) {
         firing.recall(await this.#read())
         this.#readMs = nowMs
@@ -49,13 +50,13 @@ export class StoredAlerts {
       if (!this.#isWriter) this.#stored = null
       else if (nowMs >= this.#pausedUntilMs) await this.#write()
     } catch (thrown) {
-      // the servers are down or full, which the writers of samples report: the next poll tries again
+      // NATS is down or full, which the writers of samples already report. The next poll tries again.
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
     if (!this.#stopped) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
   }
 
-  /** The living node with the lowest number writes. */
+  /** The live node with the lowest number writes. */
   get #isWriter(): boolean {
     const { membership } = this.#deps
     const first = membership.table.nodes.find(({ number, state }) => state !== 'left' && membership.isAlive(number))

@@ -1,5 +1,5 @@
-// Typed requests over the bus, sent and answered. A node answers a bounded number at a time; each request has a deadline, and all are counted.
-// A node sends requests to itself in the same way as to another one.
+// Sends and handles typed requests over the bus. A node handles a bounded number at a time; each request has a deadline, and all are
+// counted. A node sends requests to itself in the same way as to another node.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { limits } from '../../src/base/limits.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -9,7 +9,7 @@ import { subjectOf, type Channel } from '../../protocols/bus/control.ts'
 
 export type ControlDependencies = Readonly<{ bus: Bus; node: string; logger: Logger; metrics: MetricsRegistry }>
 
-/** A node takes a configuration only when evaluations and requests under the old one have ended, which may take long. */
+/** A node applies a configuration only when evaluations and requests under the old one have ended, which may take long. */
 export const assignDeadlineMs = 300_000
 
 export class ControlPlane {
@@ -29,7 +29,10 @@ export class ControlPlane {
     this.#failed = metrics.counter('promhive_control_requests_failed_total', 'Those of them that were rejected or failed.', ['channel'])
   }
 
-  /** Answers requests on a channel. Errors go back to the caller; other than PromhiveErrors, they are bugs and also logged. Returns a function that unsubscribes. */
+  /**
+   * Handles requests on a channel, and returns a function that unsubscribes. Errors go back to the caller. Any error that is not a
+   * PromhiveError is a bug, and is also logged.
+   */
   handle<Q, A>(channel: Channel<Q, A>, handler: (request: Q) => A | Promise<A>): () => void {
     const { bus, logger } = this.#deps
     const answered = this.#answered.labels(channel.name)
@@ -58,7 +61,10 @@ export class ControlPlane {
     })
   }
 
-  /** Asks a node, by default this one. Rejects with that node's error, UNAVAILABLE where no node answers, or QUERY_TIMEOUT after the deadline. */
+  /**
+   * Sends a request to a node, by default this one. Rejects with the handler's error, with UNAVAILABLE if no node is listening, or with
+   * QUERY_TIMEOUT after the deadline.
+   */
   async request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
     return (await this.#deps.bus.request(subjectOf(node, channel), { body: request }, deadlineMs)).body as A
   }

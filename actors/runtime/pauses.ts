@@ -1,5 +1,5 @@
-// Targets and rule groups that users have paused, each until a time. All nodes of a hive keep all pauses on their own disks, so that a pause survives a reload, a
-// restart, and a node that takes over the work of another one.
+// Tracks the targets and rule groups that users have paused until a given time. Each pause or resume request is kept as an order, and the
+// latest order wins. Every node of a hive stores all orders on its own disk, so that they survive reloads, restarts and failovers.
 //
 //   ‹data›/promhive/pauses.json
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -31,7 +31,7 @@ export class Pauses {
     }
   }
 
-  /** All orders that may still count. An order that has ended a pause is one of them, because another node may not know of it. */
+  /** All orders that may still matter. This includes those that ended a pause, because another node may have missed them. */
   all(): readonly Pause[] {
     return [...this.#pauses.values()]
   }
@@ -41,12 +41,12 @@ export class Pauses {
     if (this.#pauses.size === 0) return 0
     const own = this.#pauses.get(keyOf(of, name, one))
     const common = this.#pauses.get(keyOf(of, name, ''))
-    // the latest order counts
+    // Of the order for this item and the one for all items with this name, the later one wins.
     const pause = own === undefined || (common !== undefined && common.orderedMs > own.orderedMs) ? common : own
     return pause !== undefined && pause.untilMs > this.#deps.clock.nowMs() ? pause.untilMs : 0
   }
 
-  /** Follows orders of users, unless a later order about the same is known. The orders are on the disk when this returns. */
+  /** Applies orders, unless a later one for the same item is known. They are on disk when this returns. */
   take(orders: readonly Pause[]): void {
     const { disk, clock, dataDirectory } = this.#deps
     const newer = orders.filter((order) => isLater(order, this.#pauses.get(keyOf(order.kind, order.of, order.one))))
@@ -62,7 +62,7 @@ export class Pauses {
   }
 }
 
-/** Of two orders of one moment, the one that ends the pause earlier counts, on all nodes. */
+/** Whether `order` supersedes `known`. On a tie, the shorter pause wins, so that all nodes agree. */
 function isLater(order: Pause, known: Pause | undefined): boolean {
   if (known === undefined || order.orderedMs > known.orderedMs) return true
   return order.orderedMs === known.orderedMs && order.untilMs < known.untilMs

@@ -1,4 +1,5 @@
-// Starts and stops actors, and gives their state machines clock, supervision and metrics.
+// Starts and stops actors. An actor is an XState machine with a mailbox, to which the runtime adds the injected clock, metrics, and
+// restarts after failures (supervised.ts).
 import type { AnyStateMachine } from 'xstate'
 import { assert } from '../../src/base/assert.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -31,7 +32,7 @@ export class ActorRuntime {
   readonly #machineClock: MachineClock
   /** Actors in the order they were started. */
   readonly #actors = new Set<Known>()
-  /** By kind: the parts that its actors share. */
+  /** The dependencies that all actors of a kind share, by kind. */
   readonly #kinds = new Map<string, ActorDependencies>()
   readonly #metrics
   #stopping = false

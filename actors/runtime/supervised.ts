@@ -1,10 +1,10 @@
-// Runs one state machine, and restarts it after a failure.
+// Runs one state machine with a bounded mailbox, and restarts it after a failure.
 //
 //   running ──machine fails──▶ waiting ──back-off──▶ running         running ──final state──▶ done
-//   stop: the stop event is sent and the final state awaited; after the deadline, or without a stop event, the machine is cut short ──▶ stopped
+//   stop ──▶ done if the machine finishes on its stop event | stopped by force after the deadline, or if it has no stop event
 //
-// The back-off grows from failure to failure (back-off.ts) and starts anew after a quiet time. The function that makes the input for a restart gets the state
-// that the machine failed in, and learns whether the machine had failed shortly before, because that state may be the reason.
+// The back-off grows with each failure (back-off.ts), and is reset after a period without any. On a restart, the `input` function gets the
+// state in which the machine failed, and whether it had also failed shortly before, because that state may be the cause.
 import {
   createActor,
   type Actor,
@@ -37,7 +37,7 @@ export type ActorSpec<M extends AnyStateMachine> = Readonly<{
   messagesMax?: number
   /** While true, events wait in the mailbox. */
   busy?: (snapshot: SnapshotFrom<M>) => boolean
-  /** Asks the machine to end in its own time. */
+  /** The event that asks the machine to shut down gracefully. */
   stopEvent?: EventFromLogic<M>
   /** Whether an actor that is stopped while it waits for its restart is started once more, to finish its work. */
   finishes?: boolean
@@ -78,8 +78,8 @@ export interface ActorHandle<M extends AnyStateMachine> extends Known {
   /** The machine's state; null while there is none. */
   snapshot(): SnapshotFrom<M> | null
   /**
-   * Sends an event to the machine. A running machine takes it before this returns; while the machine is busy or not running, the event waits in the mailbox.
-   * Returns false, and counts the event as refused, where the mailbox is full or the actor has ended.
+   * Sends an event to the machine. A running machine takes it before this returns; while the machine is busy or not running, the event
+   * waits in the mailbox. Returns false, and counts the event as refused, if the mailbox is full or the actor has ended.
    */
   send(event: EventFromLogic<M>): boolean
   /** Resolves when the actor is done or stopped. */
@@ -175,7 +175,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     if (this.#stopping || this.#hasEnded) return
     let actor: Actor<M>
     try {
-      // XState types options by the machine, which is open here.
+      // XState derives the type of the options from the machine, which is generic here.
       const create = createActor as unknown as (logic: M, options: Readonly<Record<string, unknown>>) => Actor<M>
       const given = input(this.#failed === null ? null : { snapshot: this.#failed, again: this.#failures > 1 })
       actor = create(machine, { clock: machineClock, input: given })
@@ -188,7 +188,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     this.#startedMs = clock.monotonicMs()
     actor.subscribe({
       next: () => {
-        // Later: the machine is still in the middle of its transition.
+        // Delivery is deferred, because the machine is still in the middle of its transition.
         if (this.waitingMessages > 0) queueMicrotask(() => this.#pump())
       },
       error: (thrown) => {
@@ -209,7 +209,7 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     const policy = restart === undefined ? restartDefault : { ...restartDefault, ...restart }
     this.#failed = this.#actor?.getSnapshot() ?? this.#failed
     this.#actor = null
-    // when a machine fails, XState leaves the actors that it invoked running
+    // When a machine fails, XState leaves the actors that it invoked running, so they are stopped here.
     const { children } = (this.#failed ?? { children: {} }) as Pick<AnyMachineSnapshot, 'children'>
     for (const name in children) children[name]?.send({ type: 'xstate.stop' })
     if (this.status === 'running' && clock.monotonicMs() - this.#startedMs >= policy.quietMs) this.#failures = 0

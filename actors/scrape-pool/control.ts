@@ -1,8 +1,9 @@
+// The bus channels over which a node receives its scrape jobs and their discovered targets.
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { ScrapeOptions } from '../../src/scrape/options.ts'
 import { channel } from '../../protocols/bus/control.ts'
 
-/** Gives a node all jobs that it scrapes from now on. Fails with CONFIG_INVALID if a job cannot be set up; the others are applied. */
+/** Replaces all scrape jobs of a node. Fails with CONFIG_INVALID if a job cannot be set up; the others are applied. */
 export const assignJobs = channel<readonly ScrapeOptions[], null>('scrape.assign')
 
 /** Passes on all target groups that discovery has for a job. Within a process, an unchanged group is the same object. */

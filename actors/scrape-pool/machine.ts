@@ -1,3 +1,4 @@
+// The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's supervision.
 import { fromCallback, sendTo, setup, type AnyEventObject } from 'xstate'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { JobSupplies } from '../../src/scrape/target-scrape.ts'
@@ -5,14 +6,15 @@ import type { ScrapePool } from './pool.ts'
 
 export type PoolEvent = { type: 'sync'; groups: readonly TargetGroup[] } | { type: 'reload'; job: JobSupplies } | { type: 'dissolve' }
 
-/** `groups` returns the newest groups of discovery. `isRestart`: the machine has failed while it was working. */
+/** `groups` returns the latest target groups from discovery. `isRestart` is true if the machine restarts after a failure. */
 export type PoolInput = Readonly<{ pool: ScrapePool; groups: () => readonly TargetGroup[] | undefined; isRestart: boolean }>
 
 /**
- * Controls the scraping of one job. The pool does the work. The targets are actors of their own, so they are scraped even while this machine is restarted.
+ * Controls the scraping of one job. The pool does the work. The targets are actors of their own, so they are scraped even while this
+ * machine is restarted.
  *
  *   scraping ──sync | reload──▶ scraping
- *   scraping ──dissolve──▶ dissolving (the job was removed from the configuration, and its series end one by one)
+ *   scraping ──dissolve──▶ dissolving (the job was removed from the configuration, and its targets' series are marked stale)
  */
 export const scrapePool = setup({
   types: {

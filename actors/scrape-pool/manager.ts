@@ -1,5 +1,5 @@
 // Manages all scraping of a process. Takes the jobs of a configuration and the target groups from discovery, and has a pool for each job.
-// Also answers the requests of the API.
+// It also serves the API's requests about targets.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'
@@ -37,7 +37,7 @@ export type ScrapeManagerSetup = Readonly<{
   /** Result of offsetSeed in src/scrape/target.ts, from the host's name and the external labels. */
   offsetSeed: bigint
   userAgent: string
-  /** A random 32-bit number, which targets do not know. */
+  /** A random 32-bit number, kept secret so that targets cannot provoke hash collisions. */
   hashSeed: number
   /** Opens the file of `scrape_failure_log_file`. Called again at each reload, so that rotated files are closed. */
   openFailureLog: (path: string) => FailureLog & { close(): void }
@@ -56,7 +56,7 @@ export class ScrapeManager {
   readonly #supplies: ScrapeSupplies
   readonly #slotting: SlotSupplies
   readonly #jobs = new Map<string, Job>()
-  /** Jobs that were removed from the configuration, and whose series are ending. */
+  /** Jobs that were removed from the configuration, and whose series have yet to be marked stale. */
   #dissolving: Job[] = []
   #failureLogs = new Map<string, FailureLog & { close(): void }>()
   /** The newest target groups by job. Jobs may not be configured yet. */
@@ -89,8 +89,8 @@ export class ScrapeManager {
   }
 
   /**
-   * Applies the jobs of a configuration. Unchanged jobs are not interrupted. Changed jobs keep the targets and series that the change does not affect.
-   * Throws PromhiveError CONFIG_INVALID if a job cannot be set up; the others are still applied.
+   * Applies the jobs of a configuration. Unchanged jobs are not interrupted. Changed jobs keep the targets and series that the change does
+   * not affect. Throws PromhiveError CONFIG_INVALID if a job cannot be set up; the others are still applied.
    */
   applyConfig(jobs: readonly ScrapeOptions[]): void {
     const { metrics } = this.#supplies
@@ -123,7 +123,7 @@ export class ScrapeManager {
   }
 
   /**
-   * Sets all target groups of a job. They are applied at once the first time, later at most once an interval.
+   * Sets all target groups of a job. They are applied at once the first time, and later at most once per discovery reload interval.
    * Unchanged groups should be the same objects, because then they are not processed again.
    */
   updateTargets(jobName: string, groups: readonly TargetGroup[]): void {
@@ -182,7 +182,7 @@ export class ScrapeManager {
     return scraped.map((scrape) => this.#status(scrapePool, scrape))
   }
 
-  /** Follows an order to pause targets; see `pauseTargets` in protocols/bus/control.ts. */
+  /** Pauses or resumes targets; see `pauseTargets` in protocols/bus/control.ts. */
   pause(order: Pause): readonly ActiveTarget[] {
     this.#setup.pauses?.take([order])
     const paused = this.#jobs.get(order.of)?.pool.active() ?? []
@@ -290,14 +290,14 @@ export class ScrapeManager {
     for (const log of before.values()) log.close()
   }
 
-  /** The number of targets in each slot of work, on all nodes. */
+  /** The number of targets in each work slot (the unit by which a hive divides work), including those that other nodes scrape. */
   workWeights(): number[] {
     const slots: number[] = []
     for (const { pool } of this.#jobs.values()) pool.weigh(slots)
     return slots
   }
 
-  /** To be called when the node has been given other slots of work. */
+  /** Updates all pools after this node has gained or lost work slots. */
   #syncAll(): void {
     for (const name of this.#jobs.keys()) this.#sync(name)
   }

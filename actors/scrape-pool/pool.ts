@@ -1,4 +1,6 @@
-// The targets of one job: which are scraped, which relabelling dropped, and which are leaving. The machine beside it decides when this class works.
+// Holds the targets of one scrape job. It relabels discovered groups, starts an actor for each new target, and retires targets that have
+// disappeared. Its state machine (machine.ts) decides when. A slot is a scheduled scrape time. A work slot is unrelated: in a hive, each
+// target hashes to one, and the node that owns it scrapes the target.
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Labels } from '../../src/model/labels.ts'
@@ -21,13 +23,13 @@ type Member = {
   present: boolean
 }
 
-/** When the targets of a process are scraped. */
+/** What all pools of a process share to decide which targets to scrape, and when. */
 export type SlotSupplies = Readonly<{
   timers: SlotTimers
   steps: SlotSteps
   /** Spreads the slots of targets; see offsetSeed in src/scrape/target.ts. */
   seed: bigint
-  /** Which targets are this node's in a hive. Null: the node is alone and scrapes everything. */
+  /** Which targets this node owns in a hive. Null on a standalone server, which scrapes all of them. */
   share: WorkShare | null
   /** The end of the pause of a target; 0 if it is not paused. */
   pausedUntilMs: (scrapePool: string, url: string) => number
@@ -43,7 +45,7 @@ export class ScrapePool {
   #job: JobSupplies
   /** Targets that are scraped, by their key. */
   readonly #active = new Map<string, Member>()
-  /** Targets that discovery no longer has, and whose series have not ended yet. */
+  /** Targets that discovery no longer reports, and whose series have not been marked stale yet. */
   readonly #leaving = new Map<string, Member>()
   #groups: readonly TargetGroup[] = []
   /** The targets of each group under the present configuration. Discovery hands over the same object for a group until it changes. */
@@ -52,7 +54,7 @@ export class ScrapePool {
   #droppedCount = 0
   /** Number of targets, including those that other nodes scrape. */
   #count = 0
-  /** Targets by slot of work, including those that other nodes scrape. */
+  /** The number of targets in each work slot, including those that other nodes scrape. */
   #weights: number[] = []
   /** If not '', every scrape fails with this text. */
   #limitError = ''
@@ -70,7 +72,7 @@ export class ScrapePool {
     return this.#job
   }
 
-  /** Makes these the targets: unchanged ones go on, new ones start at their next slot, the others leave. */
+  /** Applies target groups. Unchanged targets continue, new ones start at their next slot, and missing ones are retired. */
   sync(groups: readonly TargetGroup[]): void {
     const { metrics, clock } = this.#supplies
     const { options } = this.#job
@@ -90,7 +92,7 @@ export class ScrapePool {
       metrics.syncFailed.labels(options.jobName).inc(found.problems.length)
       for (const labels of found.dropped) this.#drop(labels)
       for (const each of found.targets) {
-        // a target without a single public label has series that nothing distinguishes from others
+        // Without any labels, the target's series could not be told apart from those of other targets.
         if (each.labels.length === 0) this.#drop(each.discovered)
         else if (share === null || this.#isOwn(each, share)) this.#keep(each)
         else this.#handOver(each)
@@ -128,7 +130,7 @@ export class ScrapePool {
     metrics.reloadLength.labels(labelOfInterval(job.options.intervalMs)).observe((clock.monotonicMs() - startMs) / 1000)
   }
 
-  /** To be called after the pool's machine has failed: processes all groups again. Targets are scraped all the time. */
+  /** To be called after the pool's machine has failed: processes all groups again. Scraping is not interrupted. */
   recover(groups: readonly TargetGroup[]): void {
     this.#populated = new WeakMap()
     if (this.#dissolved) this.dissolve()
@@ -155,12 +157,12 @@ export class ScrapePool {
     for (const [key, member] of this.#active) this.#leave(key, member)
   }
 
-  /** Number of targets whose series have not ended yet. */
+  /** The number of removed targets whose series have not been marked stale yet. */
   get leavingCount(): number {
     return this.#leaving.size
   }
 
-  /** Adds the number of targets in each slot of work to a list. */
+  /** Adds the number of targets in each work slot to `slots`. */
   weigh(slots: number[]): void {
     this.#weights.forEach((weight, slot) => (slots[slot] = (slots[slot] ?? 0) + weight))
   }
@@ -210,7 +212,7 @@ export class ScrapePool {
     return share.isOwn(slot, this.#job.options.jobName)
   }
 
-  /** Stops scraping a target that another node has taken over. The series continue there, so they are not ended. */
+  /** Stops scraping a target that another node has taken over. The series continue there, so they are not marked stale. */
   #handOver(target: Target): void {
     for (const members of [this.#active, this.#leaving]) {
       const member = members.get(target.key)
@@ -286,7 +288,7 @@ export class ScrapePool {
     return Object.assign(member, { actor })
   }
 
-  /** Called when the machine of a target has failed. The target starts again without the layout of its series, which may be the reason. */
+  /** Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused the failure. */
   #renew(member: Member, thrown: unknown): void {
     const { target } = member.scrape
     member.ended.cancel()

@@ -1,5 +1,6 @@
-// The cycle of a target: waits for a slot, scrapes, and waits for the next slot. This is not part of the target's machine, because transitions, timers and child actors for each
-// scrape would be too expensive with a hundred thousand targets. The machine (machine.ts) owns the cycle, and is notified when it rests.
+// The scrape loop of a target: it waits for a slot (a scheduled scrape time), scrapes, and repeats. It is not part of the target's state
+// machine, because transitions, timers and child actors for each scrape would be too expensive with a hundred thousand targets. The machine
+// (machine.ts) owns the loop, and is notified when the loop has stopped after `leave`.
 import type { Timer } from '../../src/ports/clock.ts'
 import type { SlotTimers } from './slot-timers.ts'
 
@@ -25,7 +26,7 @@ export class ScrapeCycle {
 
   /**
    * Starts the cycle.
-   * @param missedFromMs since when nobody has scraped the target. If a slot has passed since, it is scraped at once.
+   * @param missedFromMs the time since which no node has scraped the target. If a slot has passed since then, it is scraped at once.
    * @param scrape does one scrape. If it rejects, `failed` gets the error, and the cycle continues.
    * @param rested called once after `leave`, when no scrape is running.
    */
@@ -55,7 +56,7 @@ export class ScrapeCycle {
     this.#wait()
   }
 
-  /** Does an additional scrape now. If one is running, another one follows, because the running one may have begun before the change that the user wants to see. */
+  /** Scrapes once now. If a scrape is running, another follows it, because it may predate the change that the user wants to see. */
   scrapeNow(done: () => void): void {
     ;(this.#asked ??= []).push(done)
     if (!this.#scraping) this.#beginNow()
@@ -143,7 +144,7 @@ export function slotBefore({ intervalMs, offsetMs }: Slots, nowMs: number): numb
   return Math.floor((nowMs - offsetMs) / intervalMs) * intervalMs + offsetMs
 }
 
-/** The first slot after a time and after the last slot. If the clock was set back by more than an interval, the new time counts. */
+/** The first slot after both `nowMs` and `lastMs`. If the clock was set back by more than an interval, `lastMs` is ignored. */
 export function nextSlot(slots: Slots, nowMs: number, lastMs: number): number {
   const next = slotBefore(slots, nowMs) + slots.intervalMs
   return next <= lastMs && lastMs - next < slots.intervalMs ? next + slots.intervalMs : next

@@ -1,3 +1,5 @@
+// The state machine for the life cycle of a scrape target, from its first scrape to the staleness markers after its removal.
+// A slot is a scheduled scrape time.
 import { assign, fromCallback, fromPromise, sendTo, setup, type AnyEventObject } from 'xstate'
 import { nextSlot, ScrapeCycle, type Slots } from './cycle.ts'
 import type { SlotTimers } from './slot-timers.ts'
@@ -13,28 +15,29 @@ export type TargetInput = Slots &
   Readonly<{
     work: TargetWork
     timers: SlotTimers
-    /** Since when nobody has scraped a target that another node scraped before; Infinity: nothing was missed. */
+    /** For a target taken over from another node, the time since which it has not been scraped. Infinity if no scrape was missed. */
     missedFromMs: number
   }>
 type Context = TargetInput & {
-  /** After the cycle has come to rest, its last slot. While the target is leaving, the first slot that is not scraped. */
+  /** The last slot of the cycle once that has stopped. While the target is leaving, the first slot that is not scraped. */
   slotMs: number
   scrapes: number
 }
 
-/** Messages to the cycle of a target. It answers `leave` with `rested`, unless `return` comes first. */
+/** Messages to the cycle of a target. It responds to `leave` with `rested`, unless `return` comes first. */
 export type CycleOrder = { type: 'leave' } | { type: 'return' } | { type: 'slots'; slots: Slots } | { type: 'scrape'; done: () => void }
 export type CycleRested = { type: 'rested'; slotMs: number; scrapes: number }
 type CycleFailed = { type: 'failed'; thrown: unknown }
 
 /**
- * The state of a scrape target. The cycle (cycle.ts) does the regular scrapes by itself, without this machine. If a scrape rejects, the machine fails, and its supervisor
- * restarts it.
+ * The state of a scrape target. The cycle (cycle.ts) does the regular scrapes by itself, without this machine. If a scrape rejects, the
+ * machine fails, and its supervisor restarts it.
  *
  *   scraping ──slots──▶ other slots from now on (a running scrape is finished)
  *   scraping ──scrape──▶ one additional scrape now
- *   scraping ──leave──▶ the cycle finishes its scrape ──rested──▶ leaving | released if the target was never scraped        with `return` in between, scraping continues
- *   leaving ──2 intervals and a tenth──▶ ending ──▶ released      (the delay makes sure that the target does not come back before its series end)
+ *   scraping ──leave──▶ the cycle finishes its scrape ──rested──▶ leaving | released if the target was never scraped
+ *                       (a `return` before `rested` cancels the `leave`)
+ *   leaving ──up to 2.1 intervals──▶ ending: writes staleness markers ──▶ released   (the delay gives the target time to come back)
  *   leaving ──return──▶ scraping, with the same series
  *   release ──▶ released (final), from any state: nothing more is written
  */

@@ -1,21 +1,25 @@
-// Makes scrapes begin together. If a process wakes up once for ten targets, each scrape costs over a third less than if it wakes up for each of them.
+// Batches scrapes by giving targets the same slot (scheduled scrape time). If a process wakes up once for ten targets, each scrape costs
+// over a third less than if it wakes up for each of them.
 //
-//   SlotSteps   the distance of slots for new targets: some ten targets share a slot, and slots are never more than half a second apart
-//   SlotTimers  one timer for all cycles that wait for the same slot. Their scrapes follow one another, because scrapes that run at the same time wait for each other's work,
-//               here and in an exporter that serves several targets, and would be reported as slower than they are
+//   SlotSteps   chooses the spacing of slots for new targets: about ten share a slot, and slots are at most half a second apart.
+//   SlotTimers  runs one timer for each slot, and starts its scrapes one after the other. Concurrent scrapes would wait for each other,
+//               here and in an exporter that serves several targets, and would be reported as slower than they are.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 
-/** Possible distances of slots in ms. A second is a multiple of each. */
+/** The possible spacings of slots, in milliseconds. Each divides a second. */
 const steps = [500, 250, 200, 100, 50, 20, 10, 5, 2, 1] as const
 const sharing = 10
 /** An interval has at least this number of slots, so that targets with short intervals are distributed too. */
 const slotsPerInterval = 10
-/** Fewer slots in a hive, because each node scrapes only some of the targets. With the same number, each node would wake up as often for fewer targets. */
+/**
+ * Fewer slots in a hive, because each node scrapes only some of the targets. With the same number, each node would wake up as often for
+ * fewer targets.
+ */
 const slotsPerIntervalOfHive = 4
-/** If the wall clock differs by less than this, it was not set. */
+/** A larger shift between the wall clock and the monotonic clock means that the wall clock was set. */
 const clockSetMs = 250
 
-/** Calculates the distance of slots from the scrape rates of all pools in a process. */
+/** Calculates the spacing of slots from the scrape rates of all pools in a process. */
 export class SlotSteps {
   readonly #perMs = new Map<object, number>()
 
@@ -25,7 +29,7 @@ export class SlotSteps {
     else this.#perMs.delete(pool)
   }
 
-  /** The distance of slots for targets that start now. */
+  /** The spacing of slots for targets that start now. */
   stepMs(intervalMs: number): number {
     let perMs = 0
     for (const each of this.#perMs.values()) perMs += each
@@ -35,7 +39,7 @@ export class SlotSteps {
   }
 }
 
-/** A task that takes longer is no reason for the next one to wait: a target that answers slowly does not keep this process busy. */
+/** The next task waits at most this long for the previous one, which by then is probably just waiting for a slow target. */
 const aloneMs = 5
 
 /** Resolves when the task is done. Must neither throw nor reject. */
@@ -54,13 +58,13 @@ export class SlotTimers {
     return this.#clock.nowMs()
   }
 
-  /** Runs the task at this time of the wall clock, after earlier tasks for the same time: when the last of them is done, or takes long. If the time has passed, runs it soon. */
+  /** Runs the task at this wall-clock time, or soon if that has passed. Tasks for the same time start one after the other. */
   at(slotMs: number, task: Task): Timer {
     const delayMs = Math.max(0, slotMs - this.#clock.nowMs())
     const dueMs = this.#clock.monotonicMs() + delayMs
     const known = this.#waiting.get(slotMs)
     if (known === undefined) return this.#join(slotMs, this.#share(slotMs, delayMs, dueMs), task)
-    // If the wall clock was set meanwhile, the same slot now has another distance
+    // If the wall clock has been set since the shared timer started, that timer is wrong for this task, which gets its own.
     if (Math.abs(known.dueMs - dueMs) < clockSetMs) return this.#join(slotMs, known, task)
     return this.#clock.after(delayMs, () => void task())
   }
