@@ -79,10 +79,7 @@ export class BroughtBlocks {
       disk.write(this.#marker(node), new Uint8Array(0))
     } catch (thrown) {
       if (this.#stopped) return
-      logger.debug(
-        { node, err: messageOf(thrown) },
-        'A node has not fetched the samples that this one has brought along: it is asked again',
-      )
+      logger.debug({ node, err: messageOf(thrown) }, 'A node has not fetched the blocks that this one had before it joined: retrying')
       await clock.sleep(pollEveryMs)
     } finally {
       this.#notifying.delete(node)

@@ -110,7 +110,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   async endOf(shard: number): Promise<number> {
     const { end } = await this.refresh(shard)
     if (this.#untakenSinceMs < Infinity)
-      throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: the servers accept no records`, { shard })
+      throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: NATS accepts no records`, { shard })
     return end
   }
 
@@ -146,7 +146,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const first = { publisher, sequence: id.sequence * 2 }
     const startMs = this.#clock.monotonicMs()
     if (!spool.holds(shard) && this.#hasLost(shard) && !(await this.#sendLost(shard)))
-      return { kind: 'full', why: 'records that the servers of the hive have lost wait for free space on this disk' }
+      return { kind: 'full', why: 'records that NATS has lost wait for free space on this disk' }
     for (let waitMs = retryMs; !spool.holds(shard); waitMs *= 2) {
       const log = this.#logs[shard]
       const outcome = await this.send(shard, record, first)

@@ -74,7 +74,7 @@ export class LogChanges {
         if (next !== undefined) return next
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
-        logger.debug({ shard, why: messageOf(thrown) }, 'Cannot determine yet where a copy continues after the loss of its log')
+        logger.debug({ shard, why: messageOf(thrown) }, 'Cannot determine yet where a replica continues after the loss of its log')
       }
       await clock.sleep(pollEveryMs)
     }
@@ -124,10 +124,7 @@ export class LogChanges {
       const next = { first: nextLog(Math.max(replica.offset, first), random.next()), base: replica.offset, gone, owed }
       await membership.changeLogs!(shard, (newest) => withNewLog(newest, membership.number, first, next))
     }
-    logger.warn(
-      { shard, behind: replica.offset },
-      'The servers have lost the log of a shard: a new one begins after the records of this node',
-    )
+    logger.warn({ shard, behind: replica.offset }, 'NATS has lost the log of a shard: a new one begins after the records of this node')
     return undefined
   }
 

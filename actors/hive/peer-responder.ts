@@ -139,7 +139,7 @@ export class PeerResponder {
     const { disk, clock } = this.#deps
     const given = this.#given.get(transferId)
     if (given === undefined || !given.names.has(name))
-      throw new PromhiveError('NOT_FOUND', `the copy has no file ${name}`, { copy: transferId })
+      throw new PromhiveError('NOT_FOUND', `the transfer has no file ${name}`, { copy: transferId })
     given.usedMs = Math.max(given.usedMs, clock.monotonicMs())
     const file = disk.open(`${given.directory}/${name}`, 'read')
     try {

@@ -49,7 +49,7 @@ export class Peers {
     const membership = this.#membership
     const { table } = membership
     const peer = nodeOf(table, node)
-    if (peer === undefined) throw new PromhiveError('UNAVAILABLE', `cannot ask node ${node}: the hive does not know it`)
+    if (peer === undefined) throw new PromhiveError('UNAVAILABLE', `cannot send a request to node ${node}: the hive does not know it`)
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     signal?.addEventListener('abort', cancel, { once: true })
@@ -63,9 +63,13 @@ export class Peers {
       response = await this.#send(peer, request, timeoutMs, stop)
     } catch (thrown) {
       if (signal?.aborted === true) throw thrown
-      throw new PromhiveError('UNAVAILABLE', `cannot ask ${peer.name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`, {
-        node,
-      })
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot send a request to ${peer.name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`,
+        {
+          node,
+        },
+      )
     } finally {
       signal?.removeEventListener('abort', cancel)
       unwatch()
@@ -73,7 +77,7 @@ export class Peers {
     }
     if (response.status === 200) return decodePeerMessage(response.body)
     if (response.status === 500) throw decodeFailure(response.body)
-    throw new PromhiveError('UNAVAILABLE', `cannot ask ${peer.name}: it answers ${response.status}`, { node })
+    throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: it responds with ${response.status}`, { node })
   }
 
   #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<HttpResponse> {

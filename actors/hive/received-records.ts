@@ -72,7 +72,7 @@ export class ReceivedRecords {
     try {
       for (const { shard, offset } of entriesOf(this.#deps.disk.read(path))) lasts.set(shard, offset)
     } catch (thrown) {
-      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s copies received before this start')
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s replicas received before this start')
     }
     return lasts
   }
@@ -135,7 +135,7 @@ export class ReceivedRecords {
     } catch (thrown) {
       // readers stop at a failed write, so the next one begins a new file
       this.#end()
-      if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s copies of shards receive: only the NATS servers have them now') // prettier-ignore
+      if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now') // prettier-ignore
       this.#hasFailed = true
       // this part is written again, followed by the records that have arrived since
       part.raw(this.#next.written().subarray(partHeadBytes))

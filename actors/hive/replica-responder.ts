@@ -68,7 +68,7 @@ export class ReplicaResponder implements OwnReplicas {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
     // a node that is partitioned misses other nodes' writes, so only callers that know this may use its replicas
-    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node has no contact to the servers of the hive')
+    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.hurry(shards)
@@ -77,10 +77,10 @@ export class ReplicaResponder implements OwnReplicas {
         const { ready, partial = [] } = membership.table.rows[shard]!
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
-          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no whole copy`, { shard })
+          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
         // other nodes may have continued in a log that this replica does not follow
         if (!isPatient && !workers.isFollowing(shard))
-          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: the servers have lost its log`, { shard })
+          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
         const isBehind = !isPatient && end - received[i]! > behindMax
         const needsEnd = isLookedUp || (!isPatient && this.#mayLack(shard))
@@ -92,7 +92,7 @@ export class ReplicaResponder implements OwnReplicas {
     // the responses may lack a replica that was dropped in the meantime
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
-      throw new PromhiveError('UNAVAILABLE', `the copy of shard ${moved} was moved in the meantime`, { shard: moved })
+      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
     return responses
   }
 

@@ -147,7 +147,7 @@ export class ShardReplicas {
       .catch(async (thrown: unknown) => {
         if (this.#stopped) return
         if (state !== 'givingWay')
-          logger.warn({ shard, err: messageOf(thrown) }, 'Cannot make or drop a copy of a shard now: this is tried again')
+          logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
         await clock.sleep(retryMs)
       })
       .finally(() => {
@@ -183,14 +183,17 @@ export class ShardReplicas {
     if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
     fetcher.clear(shard)
     await workers.hold(shard, logOf(membership.table.rows[shard]!))
-    logger.warn({ shard }, 'All nodes with a whole copy of a shard are unavailable: this node has created a partial copy from the log')
+    logger.warn(
+      { shard },
+      'All nodes with an in-sync replica of a shard are unavailable: this node has created a partial replica from the log',
+    )
   }
 
   /** Gives the partial replica up as soon as an in-sync one answers. */
   async #dropPartial(shard: number): Promise<void> {
     const { membership, clock, logger } = this.#deps
     if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(retryMs)
-    logger.info({ shard }, 'A node with a whole copy of a shard answers again')
+    logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
     await membership.dropPartial(shard)
   }
 
@@ -255,7 +258,7 @@ export class ShardReplicas {
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
     }
     await membership.promote(shard)
-    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a copy of a shard')
+    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
   }
 
   /** Waits until a replica that this node had already has the whole log, or turns out to be too old for it. Other replicas may be dropped once this one counts. */
@@ -264,7 +267,7 @@ export class ShardReplicas {
     const { end } = await hiveLog.refresh(shard)
     for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += catchUpPollMs) {
       if (this.#held(shard) !== 'current') return
-      if (waitedMs > inSyncWaitMs) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is still catching up`, { shard })
+      if (waitedMs > inSyncWaitMs) throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is still catching up`, { shard })
       await clock.sleep(catchUpPollMs)
     }
   }
@@ -280,7 +283,7 @@ export class ShardReplicas {
     while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(retryMs)
     await membership.demote(shard)
     const position = workers.positionOf(shard)
-    if (position === null) throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} is not open yet`, { shard })
+    if (position === null) throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
     const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
     const offset = Math.min(sharedUntil(membership.table.rows[shard]!, position), diverged?.from ?? Infinity)
     if (offset < position.offset) {
@@ -290,7 +293,7 @@ export class ShardReplicas {
       await membership.changeLogs!(shard, (row) => withReturned(row, position.log, had))
       if (diverged !== null) await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
       const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
-      logger.info({ shard, samples, from }, 'Samples that only this copy of a shard had are in the log of the hive now')
+      logger.info({ shard, samples, from }, 'Samples that only this replica of a shard had are in the log of the hive now')
     }
     await membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
     const { ready, learning } = membership.table.rows[shard]!
@@ -311,7 +314,7 @@ export class ShardReplicas {
     const { workers, hiveLog, logger } = this.#deps
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)
-    logger.info({ shard }, keepsBlocks ? 'The copy of a shard is replaced by a new one' : 'The copy of a shard is dropped: other nodes have it') // prettier-ignore
+    logger.info({ shard }, keepsBlocks ? 'The replica of a shard is replaced by a new one' : 'The replica of a shard is dropped: other nodes have it') // prettier-ignore
   }
 
   /** The number of this node's replicas that must be replaced. */

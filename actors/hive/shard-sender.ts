@@ -325,7 +325,7 @@ export class ShardSender {
         await file.writeBase(shard, base, remoteWrite.clock.nowMs())
         return hiveLog.keepFrom(shard, base.offset + 1)
       } catch (thrown) {
-        remoteWrite.logger.debug({ shard, node, err: messageOf(thrown) }, 'A node does not answer with the series that remote write needs')
+        remoteWrite.logger.debug({ shard, node, err: messageOf(thrown) }, 'A node does not respond with the series that remote write needs')
       }
     }
   }

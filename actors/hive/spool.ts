@@ -105,7 +105,7 @@ export class Spool {
     taken: number | null = null,
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
-    if (bytes() > bytesMax) return { kind: 'full', why: `the servers of the hive are away, and ${bytes()} bytes wait for them` }
+    if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
     // other nodes continue to write, so the samples of this record will arrive late
     markSpooled(record, lateWindowMs)
     const position = this.#positions[shard]!
@@ -143,7 +143,7 @@ export class Spool {
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
     position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
-    this.#deps.log.trim(shard, position.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove kept records')) // prettier-ignore
+    this.#deps.log.trim(shard, position.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records')) // prettier-ignore
   }
 
   /** The servers have lost the log of a shard: records that no replica has applied are sent to the new one. */
@@ -164,7 +164,7 @@ export class Spool {
       this.#isWatched = false
       if (this.isEmpty || this.#hasWarned || this.#stopped) return
       this.#hasWarned = true
-      logger.warn({ why: this.#why }, 'The servers of the hive accept no records: this node stores new samples on its disk')
+      logger.warn({ why: this.#why }, 'NATS accepts no records: this node spools new samples on its disk')
     })
   }
 
@@ -172,12 +172,14 @@ export class Spool {
     if (this.#sending.has(shard)) return
     this.#sending.add(shard)
     this.#send(shard)
-      .catch((thrown: unknown) => this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'cannot send kept records: they stay on disk'))
+      .catch((thrown: unknown) =>
+        this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'cannot send spooled records: they stay on disk'),
+      )
       .finally(() => {
         this.#sending.delete(shard)
         if (!this.#hasWarned || !this.isEmpty) return
         this.#hasWarned = false
-        this.#deps.logger.info({}, 'The servers of the hive have everything that was kept for them')
+        this.#deps.logger.info({}, 'NATS has all spooled records')
       })
   }
 

@@ -58,7 +58,7 @@ export async function join(
   } catch (thrown) {
     // A returning member can start without NATS, from the table on its disk.
     if (known === null || localTable.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
-    deps.logger.warn({ err: messageOf(thrown) }, 'The servers of the hive are away: this node starts with the table it has kept')
+    deps.logger.warn({ err: messageOf(thrown) }, 'NATS is down: this node starts with the table it has kept')
     return { number: known.number, localTable }
   }
   if (known !== null && found !== null && found.hive !== known.hive)
@@ -70,7 +70,7 @@ export async function join(
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts finds out.
   if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable }
   if (found === null && (await isAnybodyHere(deps))) {
-    deps.logger.warn({}, 'The servers have lost the table of the hive: this node waits until a member gives it back')
+    deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
     found = await untilAvailable(
       deps,
       async () => (await localTable.refresh()) ?? fail('they have lost the table of the hive'),
@@ -176,8 +176,7 @@ async function untilAvailable<T>(
       return await work()
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
-      if (thrown.message !== logged)
-        logger.warn({ why: thrown.message }, 'The servers of the hive are not ready for this node, which waits')
+      if (thrown.message !== logged) logger.warn({ why: thrown.message }, 'NATS is not ready for this node, which waits')
       logged = thrown.message
       await clock.sleep(againMs)
     }

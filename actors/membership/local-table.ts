@@ -130,7 +130,7 @@ export class LocalTable {
       try {
         if (this.#served === undefined) await this.refresh()
         // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS servers.
-        if (this.isMissing) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: the servers have lost it')
+        if (this.isMissing) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: NATS has lost it')
         const known = this.#table ?? (await this.refresh())
         if (known === null) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
         const changed = step(known)
@@ -186,7 +186,7 @@ export class LocalTable {
     } catch (thrown) {
       this.#deps.logger.error(
         { err: messageOf(thrown) },
-        'The table of the hive cannot be kept on disk: this node would not start without the servers',
+        'The table of the hive cannot be kept on disk: this node would not start without NATS',
       )
     }
   }
@@ -200,7 +200,7 @@ function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable 
     if (crc32c(bytes) !== check) throw new Error('checksum does not match')
     return decodeTable(bytes)
   } catch (thrown) {
-    logger.warn({ path, err: messageOf(thrown) }, 'The kept table of the hive is damaged: the servers will be asked')
+    logger.warn({ path, err: messageOf(thrown) }, 'The stored table of the hive is damaged: it will be read from NATS')
     return null
   }
 }

@@ -93,7 +93,7 @@ export class LostTable {
     if (!localTable.isMissing) return
     const table = localTable.table!
     if (await localTable.found({ ...table, revision: table.revision + revisionsAhead }))
-      this.#logger.warn({ hive: table.hive }, 'The servers have lost the table of the hive: they get the one this node has kept')
+      this.#logger.warn({ hive: table.hive }, 'NATS has lost the table of the hive: restoring it from this node')
   }
 }
 

@@ -401,7 +401,7 @@ export class NodeMembership implements Membership {
       if (isUnresponsive === this.#unresponsive.has(number)) continue
       if (isUnresponsive) {
         this.#unresponsive.add(number)
-        this.#deps.logger.warn({ node: name }, 'A node of the hive is silent: others do its work')
+        this.#deps.logger.warn({ node: name }, 'A node of the hive is unresponsive: others do its work')
       } else {
         this.#unresponsive.delete(number)
         if (state !== 'left') this.#deps.logger.info({ node: name }, 'A node of the hive has contact again')

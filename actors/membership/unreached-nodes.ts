@@ -48,7 +48,7 @@ export class UnreachedNodes {
       else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)
       else if (mayTakeOver && !this.has(number) && this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > unresponsiveMs) {
         this.#down.add(number)
-        this.#logger.warn({ node: name }, 'The servers of the hive are away, and a node does not answer: others do its work')
+        this.#logger.warn({ node: name }, 'NATS is down, and a node does not respond: others do its work')
       }
     }
   }

@@ -50,7 +50,9 @@ export class ControlPlane {
       }
       if (this.#open >= limits.mailboxMessagesMax) {
         const open = this.#open
-        fail(new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${open} questions are open`, { channel: channel.name, open }))
+        fail(
+          new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${open} requests are pending`, { channel: channel.name, open }),
+        )
         return
       }
       this.#open++

@@ -45,7 +45,8 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
     const { plain, queues } = subjects.audience(subject)
     const receivers: Listener<Handler>[] = plain.slice()
     for (const group of queues) receivers.push(group.members[group.turn++ % group.members.length]!)
-    if (receivers.length === 0) return target.fail(new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: nobody listens`, { subject }))
+    if (receivers.length === 0)
+      return target.fail(new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: nobody listens`, { subject }))
     // Buffers can be given away to one receiver only.
     const given = receivers.length === 1 || message.transfer === undefined ? message : { body: message.body }
     const replies = target === noReply ? null : claims(target, receivers.length)
@@ -53,7 +54,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
       const reply = replies === null ? noReply : replies[i]!
       try {
         if (receiver.active) receiver.handler(given, reply)
-        else reply.fail(new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: the responder has gone`, { subject }))
+        else reply.fail(new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: the responder has gone`, { subject }))
       } catch (thrown) {
         if (reply.wanted) reply.fail(thrown)
         else onHandlerError(thrown, subject)

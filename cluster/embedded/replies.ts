@@ -77,14 +77,19 @@ class Replies implements ReplyTarget {
 
   constructor(clock: Clock, subject: string, deadlineMs: number) {
     this.#timer = clock.after(deadlineMs, () =>
-      this.#finish(new PromhiveError('QUERY_TIMEOUT', `cannot ask ${subject}: no answer within ${deadlineMs} ms`, { subject, deadlineMs })),
+      this.#finish(
+        new PromhiveError('QUERY_TIMEOUT', `cannot send a request to ${subject}: no response within ${deadlineMs} ms`, {
+          subject,
+          deadlineMs,
+        }),
+      ),
     )
   }
 
   send(message: BusMessage): void {
     if (!this.wanted) return
     if (this.#ready.length >= aheadMessagesMax)
-      return this.#finish(new PromhiveError('QUERY_LIMIT', `the responder is ${aheadMessagesMax} answers ahead of the reader`, {}))
+      return this.#finish(new PromhiveError('QUERY_LIMIT', `the responder is ${aheadMessagesMax} responses ahead of the reader`, {}))
     this.#ready.push(message)
     this.#wakeUp()
   }
@@ -151,7 +156,7 @@ export async function requestOne(
     request(responses)
     const response = await responses.next()
     if (response === null)
-      throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: the responder ended without an answer`, { subject })
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: the responder ended without a response`, { subject })
     return response
   } finally {
     responses.leave()

@@ -44,7 +44,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     if (message.headers?.code === 503) {
       if (one === undefined) return
       pending.delete(requestId)
-      return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot ask: nobody listens'))
+      return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot send a request: nobody listens'))
     }
     const response = unpack<Reply>(message)?.value
     if (response === undefined) return
@@ -70,7 +70,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   }
   const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
     checkSubject(subject)
-    if (!link.connected) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: there is no connection to NATS`, { subject })
+    if (!link.connected)
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: there is no connection to NATS`, { subject })
     const requestId = `${node}.${single ? 'one' : 'many'}.${++requests}`
     const one: PendingRequest = { target, single, responder: null, unacked: 0 }
     pending.set(requestId, one)

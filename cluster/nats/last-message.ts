@@ -56,7 +56,7 @@ export function lastMessage(
       }
       const { seq, error } = response
       if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
-      if (seq === undefined || error !== undefined) throw lost(refusal(error?.description ?? 'the answer of NATS cannot be read'))
+      if (seq === undefined || error !== undefined) throw lost(refusal(error?.description ?? 'the response of NATS cannot be read'))
       return seq
     },
   }

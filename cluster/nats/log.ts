@@ -96,7 +96,7 @@ class NatsLog implements SharedLog {
     }
     const { seq, error } = response
     if (seq !== undefined && error === undefined) return this.#ends.acknowledged(shard, seq, heard)
-    const why = error?.description ?? 'the answer of NATS cannot be read'
+    const why = error?.description ?? 'the response of NATS cannot be read'
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
   }
 

@@ -32,7 +32,10 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
   if (thrown instanceof TimeoutError || code === 'ETIMEDOUT') {
     // The alert of a server that wants a client certificate can be lost when it resets the connection.
     const certificate = tls !== null && tls.cert === undefined ? 'the server may want a client certificate, or ' : ''
-    return problem('UNAVAILABLE', `no answer in time; ${certificate}a firewall may block the connection, or another program uses this port`)
+    return problem(
+      'UNAVAILABLE',
+      `no response in time; ${certificate}a firewall may block the connection, or another program uses this port`,
+    )
   }
   if (/does not support 'tls'/.test(message)) return problem('CONFIG_INVALID', 'the server has no TLS, but TLS is asked for')
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')

@@ -47,7 +47,7 @@ export class StoreResponses {
     this.#clock.after(pollEveryMs, () => {
       this.#isPolling = false
       const nowMs = this.#clock.monotonicMs()
-      this.#giveUp('NATS has not answered in time', ({ untilMs }) => untilMs <= nowMs)
+      this.#giveUp('NATS has not responded in time', ({ untilMs }) => untilMs <= nowMs)
       if (this.#waiting.size > 0) this.#pollLater()
     })
   }

@@ -95,11 +95,11 @@ export class Streams {
           if (found.config.num_replicas >= replicas) return
           // More replicas were configured since the stream was created.
           await streams.update(name, { num_replicas: replicas })
-          return logger.info({ stream: name, replicas, before: found.config.num_replicas }, 'A stream gets more copies')
+          return logger.info({ stream: name, replicas, before: found.config.num_replicas }, 'A stream gets more replicas')
         }
         if (clock.monotonicMs() - startMs > makeMsMax) throw why
         if (found === null && !mayBeMade) {
-          if ((await this.state(name)) === null) throw new Error('the servers have lost it')
+          if ((await this.state(name)) === null) throw new Error('NATS has lost it')
         } else if (found === null) {
           const made = await orSilence(
             streams.add({
@@ -127,7 +127,7 @@ export class Streams {
       if (noPeers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
         throw new PromhiveError(
           'UNAVAILABLE',
-          `cannot make the stream ${name} with ${replicas} copies: too few NATS servers are there; start the others, or ask for fewer copies`,
+          `cannot make the stream ${name} with ${replicas} replicas: too few NATS servers are there; start the others, or ask for fewer replicas`,
           { stream: name, replicas },
           thrown,
         )

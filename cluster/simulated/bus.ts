@@ -68,7 +68,7 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
       const ms = delayMs()
       if (lost || ms >= deadlineMs) {
         await clock.sleep(deadlineMs)
-        throw new PromhiveError('QUERY_TIMEOUT', `simulated: no answer within ${deadlineMs} ms`, { deadlineMs })
+        throw new PromhiveError('QUERY_TIMEOUT', `simulated: no response within ${deadlineMs} ms`, { deadlineMs })
       }
       if (ms > 0) await clock.sleep(ms)
     }

@@ -16,8 +16,11 @@ export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clo
   const refuse = async (subject: string, deadlineMs: number): Promise<never> => {
     const known = rng.chance(0.5)
     await clock.sleep(known ? 0 : deadlineMs)
-    if (known) throw new PromhiveError('UNAVAILABLE', `cannot ask ${subject}: simulated: no connection`, { subject })
-    throw new PromhiveError('QUERY_TIMEOUT', `cannot ask ${subject}: no answer within ${deadlineMs} ms`, { subject, deadlineMs })
+    if (known) throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: simulated: no connection`, { subject })
+    throw new PromhiveError('QUERY_TIMEOUT', `cannot send a request to ${subject}: no response within ${deadlineMs} ms`, {
+      subject,
+      deadlineMs,
+    })
   }
   return {
     publish(subject, message) {

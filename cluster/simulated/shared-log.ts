@@ -38,14 +38,14 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
       isLost(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full'),
     )
     if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
-    if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no answer' }
+    if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no response' }
     if (outcome === 'full') return { kind: 'full', why: 'simulated: maximum bytes exceeded' }
     return ends.acknowledged(shard, outcome, heard)
   }
   const request = async <T>(shard: number, what: string, serve: (one: Stream) => T): Promise<T> => {
     const one = stream(shard)
     const response = await wire.request(one, () => ({ value: serve(one) }))
-    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no answer`, { shard })
+    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no response`, { shard })
     return response.value
   }
   const refresh = async (shard: number): Promise<{ first: number; end: number }> =>

@@ -15,7 +15,7 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
   }
   const request = async <T>(what: string, serve: () => T): Promise<T> => {
     const response = wire.refuses() ? null : await wire.request(stream, () => ({ value: serve() }))
-    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no answer`)
+    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no response`)
     return response.value
   }
   return {

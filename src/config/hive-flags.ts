@@ -8,7 +8,7 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.hive': text('promhive', 'Name of the hive. Needed only if several hives share the NATS servers.'),
   'cluster.name': text({ initial: '', placeholder: '<name>' }, 'Name of this node in the hive. Default: the host’s name and the port.'),
-  'cluster.zone': text('', 'Zone of this node. Copies of a shard are placed in different zones.'),
+  'cluster.zone': text('', 'Zone of this node. Replicas of a shard are placed in different zones.'),
   'cluster.address': text(
     { initial: '', placeholder: '<URL>' },
     'URL under which other nodes reach this one. Default: the address that NATS sees, with the port of --web.listen-address.',
@@ -17,7 +17,7 @@ export const hiveFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<name>' },
     'StatefulSet of this node’s pod. The number at the end of --cluster.name identifies the pod: if the StatefulSet is scaled down, the node transfers its samples to others before it ends.',
   ),
-  'cluster.copies': int('2', 'Number of copies of every shard, 1 to 3. Used only by the node that founds a hive.'),
+  'cluster.copies': int('2', 'Number of replicas of every shard, 1 to 3. Used only by the node that founds a hive.'),
   'cluster.shards': int(
     '16',
     'Number of shards, a power of two up to 256. Used only by a node that founds a hive with an empty data directory.',

@@ -464,7 +464,7 @@ export class LogAppender implements Appender {
       if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
       owner.failure ??= new PromhiveError(
         'UNAVAILABLE',
-        'cannot append: samples may be too old, and no node with a whole copy has said whether they are stored',
+        'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
       )
     }
   }
@@ -529,7 +529,7 @@ export class LogAppender implements Appender {
         else if (part !== undefined)
           part.owner.failure ??= new PromhiveError(
             'UNAVAILABLE',
-            'cannot append: a copy does not know all series yet, which the next append announces',
+            'cannot append: a replica does not know all series yet, which the next append announces',
           )
       })
     }

@@ -338,7 +338,7 @@ export class StorageWorkers {
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
         if (others !== undefined && (why.kind === 'regressed' || (why.kind === 'truncated' && isLaterLog(why.first, from)))) {
-          logger.warn({ shard, applied: last, ...why }, 'the servers lack records that this node has: it finds where the log continues')
+          logger.warn({ shard, applied: last, ...why }, 'NATS lacks records that this node has: it finds where the log continues')
           return void this.#join(running, log, shard, last)
         }
         if (why.kind === 'truncated' && others?.isPartial(shard) === true) {

@@ -129,10 +129,12 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       [['state', 'ready'], table.rows.filter(({ ready }) => ready.includes(number)).length],
       [['state', 'copying'], table.rows.filter(({ learning }) => learning.includes(number)).length],
     ]),
-    gauge('shards_short_of_copies', 'Shards that have fewer whole copies than they should on nodes that are alive.', [
+    gauge('shards_short_of_copies', 'Shards that have fewer in-sync replicas than they should on nodes that are alive.', [
       [[], underReplicatedShards(membership)],
     ]),
-    gauge('shards_away', 'Shards that no living node has a whole copy of: answers lack samples.', [[[], unavailableShards(membership)]]),
+    gauge('shards_away', 'Shards that no living node has an in-sync replica of: answers lack samples.', [
+      [[], unavailableShards(membership)],
+    ]),
     gauge('logs_replaced', 'Logs of shards that the NATS servers had lost and that others took the place of.', [
       [[], table.rows.reduce((sum, { logs = [] }) => sum + logs.length, 0)],
     ]),

@@ -228,7 +228,7 @@ export class MemberStorage implements HivePart {
   isCopiedAnew(shard: number): boolean {
     const { membership, logger } = this.#deps
     if (membership.table.rows[shard]!.ready.every((node) => node === membership.number)) return false
-    logger.warn({ shard }, 'The log no longer contains the records that the copy of a shard lacks: the copy is replaced')
+    logger.warn({ shard }, 'The log no longer contains the records that the replica of a shard lacks: the replica is replaced')
     this.#renew(shard)
     return true
   }
@@ -238,7 +238,7 @@ export class MemberStorage implements HivePart {
       yield* this.#received!.read(shard, from)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
-      this.#deps.logger.error({ shard, from, err: thrown.message }, 'Stored records for a copy of a shard cannot be read completely')
+      this.#deps.logger.error({ shard, from, err: thrown.message }, 'Stored records for a replica of a shard cannot be read completely')
     }
   }
 

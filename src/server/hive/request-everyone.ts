@@ -110,7 +110,7 @@ export function requestEveryone({
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const name = membership.table.nodes.find(({ number }) => number === node)?.name
-      logger.warn({ node: name, question: channel, err: messageOf(thrown) }, 'A node does not answer: status pages lack its part')
+      logger.warn({ node: name, question: channel, err: messageOf(thrown) }, 'A node does not respond: status pages lack its part')
     }
     return items
   }
