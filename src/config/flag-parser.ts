@@ -13,6 +13,8 @@ export type FlagKind = 'text' | 'texts' | 'words' | 'bool' | 'int' | 'float' | '
 
 export type FlagSpec = Readonly<{
   name: string
+  /** The name in earlier releases, which still works but does not appear in the help. */
+  alias?: string
   kind: FlagKind
   /** The default, as on the command line; undefined for an empty value, 0 or false. */
   initial?: string | readonly string[]
@@ -51,6 +53,7 @@ type Value = string | number | boolean | readonly string[]
 /** Parses a command line without the program's name. Stops at the first problem, which it describes in kingpin's words. */
 export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: readonly string[]): ParsedFlags<T> {
   const byName = new Map(table.map((spec) => [spec.name, spec]))
+  for (const spec of table) if (spec.alias !== undefined) byName.set(spec.alias, spec)
   const given = new Map<string, string[]>()
   const fail = (message: string): ParsedFlags<T> => ({ kind: 'problem', message })
   for (let i = 0; i < argv.length; i++) {

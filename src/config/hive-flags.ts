@@ -17,7 +17,10 @@ export const hiveFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<name>' },
     'StatefulSet of this node’s pod. The number at the end of --cluster.name identifies the pod: if the StatefulSet is scaled down, the node transfers its samples to others before it ends.',
   ),
-  'cluster.copies': int('2', 'Number of replicas of every shard, 1 to 3. Used only by the node that founds a hive.'),
+  'cluster.replicas': int(
+    { initial: '2', alias: 'cluster.copies' },
+    'Number of replicas of every shard, 1 to 3. Used only by the node that founds a hive.',
+  ),
   'cluster.shards': int(
     '16',
     'Number of shards, a power of two up to 256. Used only by a node that founds a hive with an empty data directory.',

@@ -5,7 +5,7 @@ import { quote } from '../model/labels.ts'
 import { regexProblem } from '../model/regex.ts'
 import { embeddedAlertmanagerFlagTable } from './alertmanager/embedded-flags.ts'
 import { readFeatures, type FeatureName } from './features.ts'
-import { parseFlags, printFlag, printFlagHelp, type FlagValues } from './flag-parser.ts'
+import { parseFlags, printFlag, printFlagHelp, type FlagSpec, type FlagValues } from './flag-parser.ts'
 import { historyFlagTable } from './history-flags.ts'
 import { hiveFlagTable } from './hive-flags.ts'
 import { kubernetesFlagTable } from './kubernetes-flags.ts'
@@ -330,7 +330,8 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
  */
 export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = {}): Record<string, string> {
   const all: ServeFlags = { ...flags, ...effective }
-  return Object.fromEntries(serveFlagTable.map((spec) => [spec.name, printFlag(spec, all[spec.name])]))
+  const namesOf = ({ name, alias }: FlagSpec): string[] => (alias === undefined ? [name] : [name, alias])
+  return Object.fromEntries(serveFlagTable.flatMap((spec) => namesOf(spec).map((name) => [name, printFlag(spec, all[spec.name])])))
 }
 
 /** The values of all flags for an empty command line. */

@@ -86,7 +86,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
         setDataAside: options.setDataAside,
         shards: options.shards ?? flags['cluster.shards'],
-        copies: flags['cluster.copies'],
+        copies: flags['cluster.replicas'],
       },
       { table: nats.table, bus: nats.bus, clock, random, disk, logger },
     )
@@ -124,7 +124,7 @@ function checkFlags(flags: ServeFlags): void {
   }
   const shards = flags['cluster.shards']
   if (shards < 1 || shards > 256 || (shards & (shards - 1)) !== 0) refuse('cluster.shards', 'it must be a power of two up to 256')
-  if (flags['cluster.copies'] < 1 || flags['cluster.copies'] > 3) refuse('cluster.copies', 'it must be 1, 2 or 3')
+  if (flags['cluster.replicas'] < 1 || flags['cluster.replicas'] > 3) refuse('cluster.replicas', 'it must be 1, 2 or 3')
   if (flags['cluster.address'] !== '' && parseHttpUrl(flags['cluster.address']) === null) refuse('cluster.address', 'it is not a URL')
   if ((flags['cluster.nats-cert'] === '') !== (flags['cluster.nats-key'] === ''))
     refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key belong together')

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
-import { parseServeFlags } from '../../../src/config/serve-flags.ts'
+import { flagsForApi, parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
 import { checkIsOnly, announcePresence } from '../../../src/server/hive/one-process.ts'
 import { checkIsAlone, checkPartsRun, settingsOf } from '../../../src/server/prometheus/settings.ts'
@@ -25,7 +25,7 @@ it('a directory of a hive is not opened without the hive, and its flags are not 
     checkIsAlone(settingsOf(parseServeFlags([`--storage.tsdb.path=${directory}`, ...flags], { program: 'serve', version: '' })))
   try {
     check()
-    expect(() => check('--cluster.copies=2')).toThrow('cannot use --cluster.copies without --cluster.nats')
+    expect(() => check('--cluster.replicas=2')).toThrow('cannot use --cluster.replicas without --cluster.nats')
     mkdirSync(join(directory, 'promhive'))
     writeFileSync(join(directory, 'promhive/member.json'), '{}')
     expect(() => check()).toThrow(`cannot start alone on ${directory}`)
@@ -60,4 +60,11 @@ it('the address that users are told begins with https where the web configuratio
   } finally {
     rmSync(directory, { recursive: true })
   }
+})
+
+it.each(['cluster.replicas', 'cluster.copies'])('--%s sets the number of replicas, and the API shows it under both names', (name) => {
+  const parse = (...flags) => parseServeFlags(flags, { program: 'serve', version: '' })
+  expect(flagsForApi(parse(`--${name}=3`).flags)).toMatchObject({ 'cluster.replicas': '3', 'cluster.copies': '3' })
+  expect(parse(`--${name}=3`, '--cluster.replicas=2').kind).toBe('problem')
+  expect(parse('--help').text).not.toContain('cluster.copies')
 })
