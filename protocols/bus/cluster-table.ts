@@ -40,10 +40,13 @@ export type LaterLog = Readonly<{
   base: number
   gone?: GoneRecords | undefined
   owed?: OwedSamples | undefined
+  /** The diverged replicas. */
   stray?: DivergedReplicas | undefined
 }>
 export type TableRow = Readonly<{
+  /** Nodes with an in-sync replica. The first living one is the shard leader. */
   ready: readonly number[]
+  /** Nodes that are building a replica (learners). */
   learning: readonly number[]
   partial?: readonly number[] | undefined
   /** Logs after the first one, in order; missing if there are none. */

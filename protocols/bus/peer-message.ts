@@ -7,6 +7,10 @@ import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.
 export const peerPath = '/promhive/peer'
 export const peerSecretHeader = 'x-promhive-secret'
 
+/**
+ * Kinds and fields keep the names that released versions send. `ask` runs an operation, whose request is `question`; `look` polls the
+ * node's view; `early` carries hinted records; `copy` starts a transfer of files, and the field `copy` is the id of that transfer.
+ */
 export type PeerRequest =
   /** An operation of storage workers, about the series of some shards. */
   | Readonly<{
