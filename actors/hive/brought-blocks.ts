@@ -1,5 +1,6 @@
-// Blocks that this node had stored before it joined an existing hive. Like blocks of another program, they contain series of all shards, so every node needs
-// them: this node asks each of the others to fetch them, until all have done so. Then they are normal blocks of the hive.
+// Distributes the blocks that this node had before it joined an existing hive. Like foreign blocks, they contain series of all shards, so
+// every node needs them. This node asks each of the others to fetch them, and writes a marker file for each that has. When all have, it
+// removes the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { messageOf } from '../../src/base/errors.ts'
@@ -13,7 +14,7 @@ import { filesBelow } from './replica-fetcher.ts'
 import type { Peers } from './peers.ts'
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
-/** Name by which other nodes fetch these files; replicas of shards have random names. */
+/** The fixed id of this transfer. Other transfers have random ids. */
 export const broughtTransferId = 'brought'
 
 export type BroughtBlocksDependencies = Readonly<{
@@ -25,7 +26,7 @@ export type BroughtBlocksDependencies = Readonly<{
   dataDirectory: string
   /** Lets other nodes fetch the files. */
   give: (transferId: string, directory: string, files: readonly CopiedFile[]) => void
-  /** New blocks are in the data directory. */
+  /** Called when new blocks have been placed in the data directory. */
   onPlaced: () => Promise<void>
 }>
 

@@ -1,5 +1,6 @@
-// Knows until when a replica of a shard has received all records. The servers answer for each log separately, so that a response for one shard says nothing about
-// another.
+// Tracks up to what time each local replica is known to be complete, so that queries can report from when on samples may be missing. NATS
+// confirms that a log ended at some offset at some time; once the replica has received that offset, it is complete up to that time. Each
+// shard is tracked separately, because NATS may respond for one log and not for another.
 
 /** `end` and `atMs`: the oldest confirmation that the replica has not reached yet. */
 type Progress = { received: number; completeMs: number; end: number; atMs: number }
@@ -34,7 +35,10 @@ export class ConfirmedEnds {
     return this.#of(shard).completeMs
   }
 
-  /** An offset after which this node wrote and acknowledged nothing before this start; undefined until the servers have answered. */
+  /**
+   * The first log end confirmed since this process started. It bounds what earlier runs wrote or acknowledged. Undefined until NATS
+   * responds.
+   */
   firstEnd(shard: number): number | undefined {
     return this.#firsts[shard]
   }

@@ -1,4 +1,5 @@
-// Logs once which records the hive has lost for good, when new shard logs have replaced lost ones. Only the first living node does so.
+// Logs an error when the table shows that records were permanently lost together with a shard's log. Only the first live node logs it, so
+// that it appears once per hive.
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { goneOf } from '../../cluster/placement/later-logs.ts'

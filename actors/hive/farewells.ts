@@ -1,5 +1,6 @@
-// Replicas keep the series that a node has announced in memory, because it may write to them again. When a node has left the hive and been unresponsive for hours,
-// another one appends an empty record to each shard in its name, as if it had restarted: this ends its old series, at the same offset in all replicas.
+// Frees the series of nodes that have left the hive. Replicas keep a writer's open series in memory until that writer restarts. Once a
+// removed node has been down for six hours, the first live member appends an empty record in its name to each shard, as if it had
+// restarted. Going through the log makes all replicas release the series at the same offset.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Log } from '../../cluster/ports.ts'
@@ -13,7 +14,7 @@ const unresponsiveMsMin = 6 * 3_600_000
 
 export class Farewells {
   readonly #deps: FarewellsDependencies
-  /** By node that has left the hive: wall time since when it is unresponsive. */
+  /** By removed node: the wall time at which it was first seen to be down. */
   readonly #unresponsive = new Map<number, number>()
   readonly #done = new Set<number>()
   #timer: Timer
@@ -47,7 +48,7 @@ export class Farewells {
     }
   }
 
-  /** Starts of a node are numbered by their second: its last start was before it became unresponsive, and its next one will be later. */
+  /** A publisher's epoch is its start time in seconds, so `sinceMs` gives an epoch after the node's last start and before its next one. */
   async #end(node: number, sinceMs: number): Promise<boolean> {
     const { membership, send, clock } = this.#deps
     const publisher = node * publisherEpochs + Math.ceil(sinceMs / 1000)

@@ -1,5 +1,5 @@
-// Saves the samples of a replica that followed a log which is not in use any more: those that it received after the logs parted are appended to the current
-// log. Samples that the current log has already change nothing.
+// Rescues the samples of a replica that has diverged from its shard's current log. The samples that it received after the point of
+// divergence are read from storage and appended to the current log, so that all replicas get them. Duplicates have no effect.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../src/model/appender.ts'
 import { labelsKey } from '../../src/model/labels.ts'
@@ -17,7 +17,7 @@ const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: number }>
 
-/** Appends the samples after the record `offset`. Resolves when all are durable. @param isWanted stops if false. */
+/** Appends the samples received after `offset`, and resolves when all are durable. Stops early once `isWanted` returns false. */
 export async function handOver(
   { workers, appender, clock }: HandOverDependencies,
   shard: number,

@@ -1,6 +1,7 @@
-// While the NATS servers accept no records, this node sends the records that it spools on disk to every node with a replica of their shard. Those nodes show them
-// to queries, so that rules continue to work. Each node gets the records in order; those that accumulate while it answers are sent together.
-// A node holds them in memory only. So each request names the record before its first one, and a node that lacks this record gets all of them again.
+// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to every replica of their
+// shard, as hints that queries can see. Each node gets them in order, with one request in flight at a time.
+//
+// Hints are held in memory only. So each request names the last record sent before, and a node that lacks it gets all records again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { HintRequest, SpooledId, PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
@@ -19,15 +20,15 @@ export type HintSenderDependencies = Readonly<{
 const deadlineMs = 5_000
 const triesMax = 4
 const retryMs = 100
-/** How long a writer waits for the nodes that show its record. */
+/** The longest that a writer waits for replicas to receive its hint. */
 const patienceMs = 1_000
 /** How often nodes are asked whether they still have all spooled records. */
 const pollEveryMs = 1_000
 const requestBytesMax = 4 << 20
 
-/** The last record of a shard that a node has taken, with its offset in the spool. */
+/** The last record of a shard that a node has received, with its offset in the spool. */
 type Shown = SpooledId & Readonly<{ offset: number }>
-/** `next`: resolved by the delivery that has yet to begin. Writers do not wait for an unresponsive node until it answers again. */
+/** The delivery state for one node. `next` resolves when the queued delivery ends. Writers do not wait for a node that `isUnresponsive`. */
 type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isUnresponsive: boolean }
 
 export class HintSender {
@@ -139,13 +140,13 @@ export class HintSender {
     const response = node === membership.number ? showHinted(workers, request) : peers.request(node, request, deadlineMs)
     const lacking = ((await response) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
-    // a node that has refused even the first record has no replica yet, and is asked again later
+    // A node that rejects even the first record has no replica yet. The next poll tries it again.
     const rewound = lacking.filter((shard) => shown.delete(shard))
     return rewound.length > 0 || (bytes > requestBytesMax && !lacking.includes(records.at(-1)!.shard))
   }
 }
 
-/** Has this node's storage workers show records to queries. @returns the shards without a replica, or whose replica lacks a record that `after` names. */
+/** Passes hints to the local storage workers. @returns the shards that have no replica here, or lack a record listed in `after`. */
 export async function showHinted(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(

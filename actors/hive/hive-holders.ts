@@ -1,7 +1,9 @@
-// Queries to the whole hive: each shard is read from its leader, the first living node with an in-sync replica. That node applies a record before the record's writer gets the
-// acknowledgement, so its response contains all acknowledged samples; any other node first requests the end of the log. If no node answers for a shard, all nodes
-// are asked for their knowledge of the hive. Only then may nodes without contact to the NATS servers answer too, if their replicas have all known records.
-// Shards without a response, and samples that this part of the hive may lack, are gaps in the response (actors/storage-shard/shared/gaps.ts), which the caller receives.
+// Routes a query to one replica of each shard and collects the responses. It prefers the shard leader, which applies each record before the
+// writer gets its ack and therefore has all acknowledged samples. Any other replica must first catch up to the end of the log.
+//
+// If all in-sync replicas of a shard fail, it polls all nodes for their view of the hive and tries again. Now nodes that are partitioned
+// from NATS may respond too, if they have every record that any node knows of. Partial replicas are the last resort. Unreadable shards and
+// possibly missing samples are reported to the caller as gaps (actors/storage-shard/shared/gaps.ts).
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -20,16 +22,19 @@ export interface OwnReplicas {
   request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Offset of the last record this node has written to a shard. */
   written(shard: number): number
-  /** For how long the NATS servers have answered nothing about the logs, or taken no records. */
+  /** How long JetStream has not responded or has accepted no records. */
   readonly quietMs: number
-  /** Requests the end of a log from the NATS servers, to check whether they answer. Never rejects. */
+  /** Requests the end of a log to check whether NATS responds. Never rejects. */
   probe(): Promise<void>
-  /** The shards in which queries here do not see one of these records. */
+  /** The shards whose local replica has not received one of these spooled records. */
   lacks(spooled: readonly SpooledId[]): Promise<number[]>
-  /** This node's knowledge of some shards, and of the hive. */
+  /** This node's view of some shards, with its table if that is newer than `revision`. */
   view(shards: readonly number[], revision: number): Promise<PeerView>
 }
-/** `isLookedUp`: first request the ends of the logs from the servers. `isPatient`: no other node could answer. `isPartial`: replicas without the oldest records may answer. */
+/**
+ * `offsets`: what each shard must have applied. `isLookedUp`: first fetch the ends of the logs from NATS. `isPatient`: this is the last
+ * attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond.
+ */
 export type ReadOptions = Readonly<{
   shards: readonly number[]
   offsets: readonly number[]
@@ -41,39 +46,43 @@ export type ReadOptions = Readonly<{
 /** Longer than any query may take. */
 const deadlineMs = 600_000
 const viewDeadlineMs = 3_000
-/** For how long a shard's new leader may lack records that the one before it has acknowledged to writers. */
+/** How long a new shard leader may still lack records that its predecessor acknowledged. */
 export const settledMs = 10_000
-/** The wait before all nodes are asked again for a shard without a response: most broken connections are restored immediately. */
+/** The delay before a failed shard is retried. Most broken connections are restored within it. */
 const againMs = 250
-/** How long an unreachable node is asked only after the others. */
+/** How long an unreachable node is tried only after all others. */
 const unresponsiveMs = 10_000
-/** How often an unreachable node is still asked for its knowledge. Otherwise, a node without contact might consider its own replica complete. */
+/** How often an unreachable node is still polled for its view, since it may know of records that this node lacks. */
 const pollAgainMs = 5_000
-/** Longer than a node waits for the servers before it answers (replica-responder.ts). */
+/** The timeout for polling an unreachable node. It must exceed `viewWaitMs` in replica-responder.ts. */
 const pollUnresponsiveMs = 1_300
 const probeMs = 500
-/** How often the unresponsive nodes of a lost shard are pinged, and how long a query waits for that: a node whose machine is gone takes seconds to fail. */
+/**
+ * How often the nodes of an unavailable shard are pinged, and how long a query waits for it. A ping to a dead host takes seconds to fail.
+ */
 const pingEveryMs = 5_000
 const pingWaitMs = 250
 
 type Share = { readonly node: number; readonly shards: number[]; isLookedUp: boolean }
-/** What all nodes that were reached know together. */
+/** The merged views of all nodes that responded to a poll. */
 type View = Readonly<{
-  /** By shard: last offset that some query may have seen already. */
+  /** By shard: the highest offset that a query may already have seen. */
   ends: ReadonlyMap<number, number>
   /** Nodes that are partitioned from the NATS servers. */
   partitioned: ReadonlySet<number>
-  /** Shards whose logs' ends the NATS servers have confirmed. */
+  /** Shards for which NATS has confirmed the end of the log. */
   sure: ReadonlySet<number>
-  /** Shards whose logs the servers have lost: another replica may have more records, even that of a node that the table does not name any more. */
+  /** Shards whose log NATS has lost. Another replica may have more records, even one that the table no longer lists. */
   lost: ReadonlySet<number>
-  /** Shards whose last records may be known to no node, because both the writer and the node that acknowledged them may have crashed since. */
+  /**
+   * Shards whose last records may be known to no node, because both the writer and the node that acknowledged them may have crashed since.
+   */
   forgotten: ReadonlySet<number>
   /** By shard and node: wall time until which the replica had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /** Shards with records that no reached node may know of. */
+  /** Shards that may have records of which no responding node knows. */
   outdated: ReadonlySet<number>
-  /** By node: shards in which its replica lacks records that wait on the disks of their writers. */
+  /** By node: the shards whose replica lacks records that writers have spooled. */
   lacksSpooled: ReadonlyMap<number, readonly number[]>
 }>
 
@@ -82,14 +91,14 @@ export class HiveHolders implements SeriesHolders {
   readonly #own: OwnReplicas
   readonly #peers: Peers
   readonly #clock: Clock
-  /** By shard: its leader, and since when that is so. */
+  /** By shard: its leader, and when that node became the leader. */
   readonly #leaders: { node: number; sinceMs: number }[] = []
-  /** By shard: the nodes with in-sync replicas, and the wall time at which one last lost leadership. The others may have lacked records that it had. */
+  /** By shard: the in-sync replicas, and the wall time when one was last removed. It may have had records that the others lacked. */
   readonly #replicas: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
   readonly #unresponsiveUntilMs = new Map<number, number>()
-  /** For each node, when it last failed to answer what it knows. */
+  /** By node: when a poll for its view last failed. */
   readonly #polledMs = new Map<number, number>()
-  /** Shards that no node answered for. While their nodes are unresponsive, queries do not ask for them until one of these nodes answers a ping. */
+  /** Unavailable shards. Queries skip them until one of their nodes is alive again or responds to a ping. */
   readonly #lost = new Set<number>()
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -104,7 +113,7 @@ export class HiveHolders implements SeriesHolders {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
       this.#replicas[shard] = { ready, droppedMs: -Infinity }
     })
-    // a leader that was briefly down must settle again, even if there was no query in the meantime
+    // Track every change, so that a leader that was briefly down waits `settledMs` again even if no query ran meanwhile.
     this.#membership.onChange(() => {
       for (const shard of this.#leaders.keys()) {
         this.#leaderOf(shard)
@@ -116,7 +125,7 @@ export class HiveHolders implements SeriesHolders {
 
   async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
     const responses: A[] = []
-    /** Shards that no node with an in-sync replica answers for. */
+    /** Shards for which no in-sync replica responds. */
     const lost: number[] = []
     let why: PromhiveError | null = null
     const failures = new Map<number, string>()
@@ -152,7 +161,7 @@ export class HiveHolders implements SeriesHolders {
       outcomes.forEach((outcome, i) => {
         const { node, shards } = shares[i]!
         if (outcome.status === 'fulfilled') {
-          // a new log may have begun in the meantime
+          // A new log may have started during the request. If that makes a shard unusable, query the others again without it.
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return appendAll(open, shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
@@ -176,7 +185,7 @@ export class HiveHolders implements SeriesHolders {
     return responses
   }
 
-  /** Asks whether the servers are there, where little is written; one response serves all queries of the next seconds. */
+  /** Checks whether NATS is down or this node is merely idle. One probe serves all queries of the next few seconds. */
   #probe(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#probedMs > quietMsMax) {
@@ -186,7 +195,7 @@ export class HiveHolders implements SeriesHolders {
     return this.#probing
   }
 
-  /** Adds a gap for samples that another node has yet to write to a shard's new log. @returns whether the query cannot use the rest of the shard. */
+  /** Adds a gap for samples that another node has yet to append to a shard's new log. @returns whether the query must skip the shard. */
   #isOwed(shard: number, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
     if (untilMs <= gaps.startMs) return false
@@ -195,7 +204,7 @@ export class HiveHolders implements SeriesHolders {
     return gaps.needsWholeRange
   }
 
-  /** Reads shards that no node has whole from living nodes with partial replicas. */
+  /** Reads from partial replicas the shards whose in-sync replicas are all down, and records the gaps. */
   async #requestPartial<Q, A>(
     lost: readonly number[],
     operation: Operation<Q, A>,
@@ -233,7 +242,7 @@ export class HiveHolders implements SeriesHolders {
     return (await Promise.all(Array.from(byNode, sendRequest))).flat()
   }
 
-  /** An unresponsive node may still answer by HTTP, for example if it has moved to other servers. */
+  /** A node without heartbeats may still respond over HTTP, for example if it has moved to other NATS servers. */
   async #pingLost(): Promise<void> {
     const { rows } = this.#membership.table
     for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
@@ -272,7 +281,7 @@ export class HiveHolders implements SeriesHolders {
     ) as Promise<A[]>
   }
 
-  /** Asks all reachable nodes for their knowledge: this node may have missed changes of replicas, and the ends of the logs. */
+  /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
   async #poll(shards: readonly number[]): Promise<View> {
     const { table, number } = this.#membership
     const ends = new Map<number, number>()
@@ -295,7 +304,7 @@ export class HiveHolders implements SeriesHolders {
       )
       this.#unresponsiveUntilMs.delete(node)
       reached.add(node)
-      // nodes with an older version do not know this request
+      // Older versions do not know this request.
       if (known === null || known === undefined) return
       const {
         isCutOff: isPartitioned,
@@ -323,11 +332,11 @@ export class HiveHolders implements SeriesHolders {
       this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pollAgainMs
     const members = table.nodes.filter((one) => one.state !== 'left')
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
-    // a node that does not answer adds nothing
+    // Nodes that fail are left out of the view.
     await Promise.allSettled(nodes.map((one) => sendRequest(one.number)))
-    // even a node that was unresponsive before may write: it may have returned behind a split
+    // Even a node that was down may be writing: it may have restarted on the other side of a partition.
     const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
-    // the table that was just learned may name more nodes
+    // The poll may have brought a newer table with more nodes.
     const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
     const isOutdated = (shard: number): boolean => {
       const { ready, droppedMs } = this.#replicasOf(shard)
@@ -350,7 +359,7 @@ export class HiveHolders implements SeriesHolders {
     }
   }
 
-  /** Asks nodes whether their replicas show the last records that writers keep: a node that has restarted, or could not be reached, gets these a little later. */
+  /** Finds the replicas that lack the newest spooled records. A node that restarted or was unreachable receives these hints late. */
   async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
     const request = async (node: number): Promise<[number, readonly number[]]> => {
@@ -397,11 +406,11 @@ export class HiveHolders implements SeriesHolders {
     return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, { shard })
   }
 
-  /** The node to ask, of those with a shard. A node that was recently unreachable comes last, because it may take seconds again. */
+  /** Picks the replica to query. A recently unreachable node comes last, because it may again take seconds to fail. */
   #best(nodes: readonly number[]): number | undefined {
     const { isPartitioned, number } = this.#membership
     const isReached = (node: number): boolean => this.#isReached(node)
-    // this node has no contact and lacks samples that others write: their replicas are better
+    // A partitioned node misses other nodes' writes, so it prefers their replicas to its own.
     if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
@@ -424,7 +433,7 @@ export class HiveHolders implements SeriesHolders {
     return known.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
   }
 
-  /** Whether the node may have lost leadership in the meantime: if it has just lost contact, it does not know this yet, and others write without it. */
+  /** Whether leadership may be about to move. A leader that was just partitioned would not notice, and would miss later writes. */
   #mayMove(shard: number, node: number): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!
@@ -434,7 +443,7 @@ export class HiveHolders implements SeriesHolders {
   #isLeader(shard: number, node: number): boolean {
     const leader = this.#leaderOf(shard)
     if (this.#own.quietMs > quietMsMax || this.#mayMove(shard, node)) return false
-    // a node that recently had no contact does not know whether another one was the first in the meantime
+    // After a recent partition, this node cannot know whether another node was the leader meanwhile.
     return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.hearingMs) > settledMs
   }
 }

@@ -1,8 +1,9 @@
-// The shared log as a node of the hive uses it. A record that the NATS servers have not accepted after a second is stored on this node's disk and sent later
-// (spool.ts); shards drop duplicates. A node only reports which records it still needs, and trimming.ts decides what is trimmed.
+// A node's access to the shard logs in NATS JetStream. A record that NATS has not accepted within a second is spooled to disk and sent
+// later (spool.ts); shards drop duplicates. NATS may also lose records that it has accepted, so the writer keeps each one until a replica
+// has applied it. When a new log replaces a lost one, the writer resends these records. It first announces the labels of its open series
+// again, because the replica that the new log continues from may not know them.
 //
-// When a new log replaces a lost one, this node sends it the records that no replica has applied. First it announces all its open series, because the
-// replica with which the new log began may lack some.
+// The class also tracks whether NATS responds, and which records this node still needs. The logs are trimmed in trimming.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { appendAll } from '../../src/base/append-all.ts'
@@ -17,23 +18,23 @@ import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '.
 
 const retryMs = 50
 const keepAfterMs = 1_000
-/** If no replica has applied a record within this time after the servers accepted it, they may have lost it. */
+/** A record that NATS has accepted but no replica has applied within this time may be lost, and is spooled. */
 const unheardMs = 2_000
 const fullMs = 30_000
 const unansweredMs = 5_000
-/** A node that has had no response from the NATS servers for this time does not know whether others have written since. */
+/** After this long without a response from NATS, a node must assume that it has missed other nodes' writes. */
 export const quietMsMax = 3_000
-/** How long a writer keeps a record that replicas have applied: their nodes write it to disk a little later (received-records.ts). */
+/** How long a writer keeps applied records, because replicas write them to disk with a delay (received-records.ts). */
 const freshMs = 10_000
 
-/** A record that this node can send again. `offset` is Infinity if the servers have lost it. */
+/** A sent record that is kept for resending. `offset` is Infinity if NATS has lost it. */
 type Unheard = Readonly<{ offset: number; record: HintedRecord; sentMs: number }>
 
-/** This node's writer, which can repeat its announcements of series. */
+/** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
 export interface Announcer {
   readonly publisher: number
   announcementsBefore(shard: number, sequence: number): Uint8Array[]
-  /** A log that begins at `first` has replaced a lost one. Records of the lost log are not reported as applied: they are kept, and sent again. */
+  /** Called when a log that starts at `first` has replaced a lost one. Records in the lost log get no ack; they are resent. */
   replaced(shard: number, first: number): void
 }
 
@@ -44,16 +45,16 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #applied: number[] = []
   readonly confirmed = new ConfirmedEnds()
   readonly #needed = new Map<number, number>()
-  /** By shard: the first record that remote write needs. It needs all records of a shard that is missing here. */
+  /** By shard: the first offset that remote write needs. Without an entry, it needs the whole log. */
   readonly #retained = new Map<number, number>()
   #isSending = true
   /** By shard: a second reader of the records that this node's replica receives. */
   readonly #listeners = new Map<number, (record: LogRecord) => void>()
-  /** By shard: records of this node that the servers have taken, and no replica has applied yet. */
+  /** By shard: this node's records that NATS has accepted but no replica has applied yet. */
   readonly #unheard: Unheard[][] = []
-  /** By shard: records of this node that replicas have applied lately, and may not have on disk yet. */
+  /** By shard: this node's records that replicas have applied recently and may not have on disk yet. */
   readonly #fresh: Unheard[][] = []
-  /** By shard: offset of the last applied record that this node does not keep any more. */
+  /** By shard: the offset of the last applied record that this node has discarded. */
   readonly #forgotten: number[] = []
   #isWatching = false
   #spool: Spool | null = null
@@ -61,20 +62,20 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #announcer: Announcer | null = null
   /** By shard: first offset of the current log. */
   readonly #logs: number[] = []
-  /** Shards to which this node announces its open series again: a new log has replaced theirs, or a replica began in the middle. */
+  /** Shards whose series must be announced again, because the log was replaced or a replica started in the middle of it. */
   readonly #strange = new Set<number>()
-  /** Called when this node needs less of a log than before. */
+  /** Called when this node no longer needs the oldest records of a log. */
   onNeeds: () => void = () => {}
-  /** Appends that the servers did not accept. */
+  /** Number of appends that NATS did not accept. */
   failures = 0
-  /** When the servers last had no room for a record. */
+  /** When NATS last rejected a record because the log was full. */
   #fullMs = -Infinity
-  /** When the servers last answered, and when they last did not. */
+  /** When a request to NATS last succeeded, and when one last failed. */
   #heardMs: number
   #unheardMs = -Infinity
-  /** The time since which the servers have accepted none of this node's records; Infinity if they accept them. */
+  /** Since when all appends to NATS have failed; Infinity while they succeed. */
   #untakenSinceMs = Infinity
-  /** When this node was last found to have been unsure for more than `quietMsMax`. */
+  /** When the last NATS outage longer than `quietMsMax` ended. */
   #sureSinceMs: number
 
   constructor(log: SharedLog, clock: Clock) {
@@ -83,25 +84,25 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#heardMs = this.#sureSinceMs = clock.monotonicMs()
   }
 
-  /** Time since the servers last answered. */
+  /** Time since the last response from NATS. */
   get quietMs(): number {
     return this.#clock.monotonicMs() - this.#heardMs
   }
 
   /**
-   * For how long other nodes may have written without this node knowing. For some seconds, a server that has lost contact to the others still answers with an end of the log
-   * that may be outdated; but it accepts no records.
+   * How long other nodes may have been writing unnoticed. Failed appends count too: for a few seconds, a NATS server without quorum still
+   * reports a possibly stale end of the log, but accepts no records.
    */
   get unsureMs(): number {
     return Math.max(this.quietMs, this.#clock.monotonicMs() - this.#untakenSinceMs)
   }
 
-  /** For how long the servers have answered and accepted records without a pause of some seconds. */
+  /** How long NATS has been responding and accepting records without an outage longer than `quietMsMax`. */
   get sureMs(): number {
     return this.unsureMs > quietMsMax ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
   }
 
-  /** Time since the servers last left a request unanswered. */
+  /** Time since a request to NATS last failed. */
   get sinceFailureMs(): number {
     return this.#clock.monotonicMs() - this.#unheardMs
   }
@@ -114,7 +115,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return end
   }
 
-  /** Whether the servers have left requests unanswered for some seconds: one that has lost the others still passes on messages, but takes no records. */
+  /** Whether JetStream has not responded for several seconds. A NATS server without quorum still relays core messages. */
   get isUnanswered(): boolean {
     return this.#unheardMs > this.#heardMs && this.quietMs > unansweredMs
   }
@@ -125,13 +126,13 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     else this.#unheardMs = this.#clock.monotonicMs()
   }
 
-  /** Requests a log's current start and end. Throws UNAVAILABLE if no server answers. */
+  /** Fetches a log's current start and end. Throws UNAVAILABLE if NATS does not respond. */
   async refresh(shard: number): Promise<Readonly<{ first: number; end: number }>> {
     const startMs = this.#clock.monotonicMs()
     try {
       const ends = await this.#log.refresh(shard)
       this.#answered(true)
-      // a server that has lost the others names an end that may be outdated
+      // A server without quorum may report a stale end, so trust it only up to the time when appends began to fail.
       this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#untakenSinceMs))
       return ends
     } catch (thrown) {
@@ -150,9 +151,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     for (let waitMs = retryMs; !spool.holds(shard); waitMs *= 2) {
       const log = this.#logs[shard]
       const outcome = await this.send(shard, record, first)
-      // the log was replaced, and the record may be in the lost one
+      // The log was replaced meanwhile, and the record may have gone to the lost one.
       if (log !== this.#logs[shard]) continue
-      // this holds for a retry, too, which may get the offset of the first attempt
+      // Use the start of the first attempt, because a retry may return that attempt's offset.
       if (outcome.kind === 'ok') this.confirmed.confirm(shard, outcome.offset, startMs)
       if (outcome.kind === 'ok')
         this.#taken(shard, { offset: outcome.offset, record: { ...first, bytes: record }, sentMs: this.#clock.monotonicMs() })
@@ -161,8 +162,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       await this.#clock.sleep(waitMs)
     }
     void this.#keepUnheard(shard)
-    // The record that was sent may still arrive, after newer samples of other writers, and shards then reject its late ones. The stored record may be late, and
-    // has another sequence number, so that shards do not drop it as a duplicate.
+    // The record that was sent may still arrive after newer samples from other writers, and its samples would be rejected as too old. The
+    // spooled one is allowed to be late, so it gets its own sequence number and is not dropped as a duplicate. Records with deletions keep
+    // their number, because they must not be applied twice.
     const spooled = await spool.keep(shard, record, isRepeatable(record) ? { publisher, sequence: id.sequence * 2 + 1 } : first)
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
@@ -173,7 +175,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (!this.#isWatching) this.#watchLater()
   }
 
-  /** Keeps records that replicas have applied until those have them on disk, and forgets older ones. */
+  /** Keeps applied records for `freshMs`, which gives replicas time to write them to disk, and discards older ones. */
   #refresh(shard: number, applied: readonly Unheard[]): void {
     const fresh = (this.#fresh[shard] ??= [])
     appendAll(fresh, applied)
@@ -193,7 +195,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     })
   }
 
-  /** Stores records on disk that the servers have accepted but may lose. Queries see them before records stored later, which may use series that they announce. */
+  /**
+   * Spools records that NATS has accepted but may lose. They must precede later spooled records, which may use series that they announce.
+   */
   async #keepUnheard(shard: number): Promise<void> {
     const unheard = this.#unheard[shard]?.splice(0) ?? []
     if (unheard.length === 0) return
@@ -201,9 +205,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const keep = ({ record, offset }: Unheard): Promise<AppendOutcome> =>
       this.#spool!.keep(shard, record.bytes, record, offset < Infinity ? offset : null)
     const outcomes = await Promise.all(unheard.map(keep))
-    // queries need not wait until the servers deliver these records
+    // Queries see these records as hints now, and need not wait for NATS to deliver them.
     if (this.#written[shard] === unheard.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
-    // records that the disk has no room for stay in memory
+    // Records that do not fit in the spool stay in memory.
     const left = unheard.filter(({ offset }, i) => outcomes[i]!.kind !== 'ok' && offset > (this.#applied[shard] ?? 0))
     if (left.length === 0) return
     const again = log === this.#logs[shard] ? left : left.map((one) => ({ ...one, offset: Infinity }))
@@ -215,7 +219,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#unheard[shard]?.[0]?.offset === Infinity
   }
 
-  /** Sends records that the servers have lost, and for which this disk has no space, before any newer one. Returns false if the servers do not accept them. */
+  /** Resends lost records that did not fit in the spool, ahead of any newer record. Returns false if NATS does not accept them. */
   async #sendLost(shard: number): Promise<boolean> {
     while (this.#hasLost(shard)) {
       const one = this.#unheard[shard]![0]!
@@ -252,19 +256,19 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#logs[shard] ?? 1
   }
 
-  /** Announces this node's open series again, for a replica that does not know them. */
+  /** Makes the next append announce this node's open series again, for a replica that does not know them. */
   announceAgain(shard: number): void {
     this.#strange.add(shard)
   }
 
-  /** Whether replicas have applied everything that this node has written to a shard: then none of it is sent again. */
+  /** Whether replicas have applied all of this node's records for a shard. If so, the records kept for resending are discarded. */
   isSettled(shard: number): boolean {
     const isSettled = (this.#unheard[shard]?.length ?? 0) === 0 && this.#spool!.isSettled(shard)
     if (isSettled) this.#forgotten[shard] = this.#fresh[shard]?.splice(0).at(-1)?.offset ?? this.appliedTo(shard)
     return isSettled
   }
 
-  /** A replica has applied this record of this node, and all before it. */
+  /** Handles an ack: a replica has applied this node's records up to `offset`. */
   applied(shard: number, offset: number): void {
     this.#applied[shard] = Math.max(offset, this.#applied[shard] ?? 0)
     const unheard = this.#unheard[shard]
@@ -275,12 +279,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#spool?.applied(shard, offset)
   }
 
-  /** Offset of this node's last record that a replica has applied and that this node could not send again; 0: none. */
+  /** The offset of this node's last record that was applied and can no longer be resent; 0 if none. */
   appliedTo(shard: number): number {
     return this.#forgotten[shard] ?? 0
   }
 
-  /** Sends a record to the servers, without a retry. */
+  /** Sends a record to NATS once, without retrying or spooling. */
   async send(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
     const startMs = this.#clock.monotonicMs()
     const outcome = (await this.#announce(shard, id)) ?? (await this.#log.append(shard, record, id))
@@ -293,7 +297,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return outcome
   }
 
-  /** Announces the series that were open before a record to a log that may not know them. Null: done, or not needed. */
+  /** If required, announces the series that were open before this record. Returns the failed outcome, or null to proceed. */
   async #announce(
     shard: number,
     { publisher, sequence }: Readonly<{ publisher: number; sequence: number }>,
@@ -303,7 +307,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const first = this.#logs[shard]
     const records = announcer.announcementsBefore(shard, Math.floor(sequence / 2))
     for (const [i, record] of records.entries()) {
-      // numbered between this record and the one before: a replica that has this record already drops the announcements, too
+      // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
       const outcome = await this.#log.append(shard, record, { publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1) })
       if (outcome.kind !== 'ok') return outcome
     }
@@ -311,17 +315,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return null
   }
 
-  /** Whether records were refused lately because too much is kept. */
+  /** Whether NATS has recently rejected records because a log was full. */
   get isFull(): boolean {
     return this.#clock.monotonicMs() - this.#fullMs < fullMs
   }
 
-  /** The number of records that wait on this node's disk until the servers accept them. */
+  /** Number of spooled records that NATS has yet to accept. */
   get recordsSpooled(): number {
     return this.#spool?.records ?? 0
   }
 
-  /** For each of these shards that has spooled records, the last acknowledged one. */
+  /** The id of the newest spooled record in each of these shards that has unapplied ones. */
   async newestSpooled(shards: readonly number[]): Promise<SpooledId[]> {
     const ids = await Promise.all(shards.map(async (shard) => (await this.#spool?.newest(shard)) ?? null))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
@@ -349,13 +353,13 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#received?.forget(shard)
   }
 
-  /** Says whether remote write reads the log, too. */
+  /** Sets whether remote write is configured, in which case the log is also retained for it. */
   sendAlong(isSending: boolean): void {
     this.#isSending = isSending
     if (!isSending) this.#retained.clear()
   }
 
-  /** Remote write needs a shard from here on. */
+  /** Retains a shard's log from `offset` on for remote write. */
   keepFrom(shard: number, offset: number): void {
     this.#retained.set(shard, offset)
   }
@@ -393,7 +397,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#log.first(shard)
   }
 
-  /** Keeps on disk what no replica has applied yet, for the next start. The shared log stays open: its opener closes it. */
+  /** Spools all unapplied records for the next start. The shared log is left for its owner to close. */
   async close(): Promise<void> {
     if (this.#spool === null) return
     await Promise.all(this.#unheard.map((_, shard) => this.#keepUnheard(shard)))

@@ -1,6 +1,6 @@
-// Decides where a replica continues when the NATS servers have lost its log, or when that log is no longer in use. The table contains the current log of each shard. Of the
-// nodes with an in-sync replica, the one with the most records begins a new log after its last one. Replicas with exactly the same records continue there. A node with
-// other records writes the samples that only it has to the new log, and replaces its replica (shard-replicas.ts).
+// Recovers a shard after NATS has lost its log. The nodes compare their replicas over HTTP, and the in-sync replica with the most records
+// starts a new log and records it in the table. Replicas with exactly the same records switch to the new log. Any other replica appends the
+// samples that only it has to the new log, and is then replaced (shard-replicas.ts).
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -24,32 +24,32 @@ export type LogChangesDependencies = Readonly<{
   request: Peers['request']
   /** Writes this node's replica to its disk; false if this fails. */
   save: (shard: number) => Promise<boolean>
-  /** The last record of this node that a replica is known to have applied. */
+  /** The last offset that this node wrote, that a replica has applied and that this node cannot resend. */
   appliedTo: (shard: number) => number
   /** Time of the newest sample in this node's replica. */
   newestMs: (shard: number) => Promise<number>
-  /** Whether a replica that ends at this offset was read from a snapshot, and lacks later records that this node had applied. */
+  /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
   isTorn: (shard: number, offset: number) => boolean
   /** Replaces a replica, because its records differ from those of the current log. */
   renew: (shard: number) => void
   /** Called before the replica continues in the log that begins at `first`. */
   begins: (shard: number, first: number) => Promise<void>
-  /** The replica now follows another log. */
+  /** Called after the replica has switched to the new log. */
   joined: (shard: number) => void
 }>
 
 type Waited = Readonly<{ polls: number; waitedMs: number }>
-/** `isBefore`: the table names its node before this one. */
+/** `isBefore`: the table lists that node before this one, which breaks ties. */
 type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
 type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
 
 const pollEveryMs = 1_000
-/** Servers that have just started may not know all their streams yet. */
+/** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
 const requestMs = 3_000
 /** How long to wait for an unresponsive node with a replica: it may have more records. */
 const unresponsiveMsMax = 10_000
-/** How long to wait for a node that has more records but begins no log: it may be partitioned from the servers. */
+/** How long to wait for a node that has more records to start the new log. It may be partitioned from NATS. */
 const idleMsMax = 30_000
 
 export class LogChanges {
@@ -81,7 +81,7 @@ export class LogChanges {
     return null
   }
 
-  /** Like `continueLog`, but resolves with undefined if this is not known yet. */
+  /** One attempt of `continueLog`. Resolves with undefined if there is no decision yet. */
   async #poll(shard: number, replica: ReplicaPosition, { polls, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
     const row = membership.table.rows[shard]!
@@ -102,19 +102,19 @@ export class LogChanges {
       renew(shard)
       return null
     }
-    // of the nodes with the most records, the one that the table names first begins the log
+    // Among the nodes with the most records, the first in the table starts the log.
     const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
     const isWaiting = (others.isUnresponsive && waitedMs < unresponsiveMsMax) || (isBehind && waitedMs < idleMsMax)
-    // If no node with an in-sync replica returns, a replica that was to be replaced is the best one left. A partial replica may not begin a log: in-sync replicas that
-    // return later would be dropped, and the records from before its beginning would be lost.
+    // If no in-sync replica returns, an outdated replica is the best one left. A partial replica must not start a log: in-sync replicas
+    // that return later would be dropped, and the older records that only they have would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
     const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
-    // the new log does not have the records that this replica begins it with
+    // Save the replica first, because the new log will not contain its records.
     if (!(await save(shard)) && waitedMs < 2 * idleMsMax) return undefined
     const gone = await this.#gone(shard, row, replica, isThere ? (base ?? 0) : 0)
-    // other nodes may have more records: those that do not answer, those with partial replicas, which continued while all in-sync ones were down, and
-    // those that have yet to drop a replica
+    // Other nodes may have more records: unresponsive ones, partial replicas that kept going while all in-sync ones were down, and nodes
+    // that have yet to drop a replica.
     const hasMore = (node: number): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
@@ -129,8 +129,8 @@ export class LogChanges {
   }
 
   /**
-   * The permanently lost records. Each living node knows the last of its own records that a replica had applied.
-   * @param base the offset after which the current log began: only records up to there can be lost; 0 if the log itself is lost.
+   * Determines which records are permanently lost, by comparing the replica with the last applied offset that each live writer knows.
+   * @param base the offset that the current log continues from, which bounds the loss; 0 if that log itself is lost.
    */
   async #gone(shard: number, row: TableRow, { offset }: ReplicaPosition, base: number): Promise<GoneRecords | undefined> {
     const { membership, clock, request, appliedTo, newestMs, isTorn } = this.#deps
@@ -148,7 +148,7 @@ export class LogChanges {
     }) // prettier-ignore
   }
 
-  /** Whether the current log reaches as far as each of its replicas, and still has the next record for each. */
+  /** Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is trimmed past it. */
   async #isThere(shard: number, log: number, positions: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
     const offsets = positions.flatMap((one) => (one.log === log ? [one.offset] : []))
@@ -157,7 +157,7 @@ export class LogChanges {
     )
   }
 
-  /** How far the in-sync replicas of other nodes are. `offsets`: by node, with partial replicas and those that the table no longer names. */
+  /** Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones. */
   async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, request } = this.#deps
     const { number, table } = membership
@@ -169,7 +169,7 @@ export class LogChanges {
       const position = view.places?.[0]
       if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return
-      // a node that has just started may not have opened its replica yet; older versions do not say
+      // A node that has just started may not have opened its replica yet. Older versions report no position.
       if (position === null) isUnresponsive = true
       else if (position !== undefined) positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
@@ -193,6 +193,6 @@ export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): nu
   if (log === logOf(row)) return offset
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   const at = logs.findIndex(({ first }) => first === log)
-  // the table does not know this log: all records of the replica may be new
+  // The table does not list this log, so the current one may lack all of the replica's records.
   return at < 0 ? 0 : Math.min(offset, logs[at + 1]!.base)
 }

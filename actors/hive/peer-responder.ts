@@ -1,4 +1,5 @@
-// Answers the requests of other nodes of the hive (protocols/bus/peer-message.ts).
+// Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node. File transfers are
+// served here: the files are put in a directory under ‹data›/promhive/outgoing, read in pieces, and removed on release.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -21,11 +22,11 @@ export type PeerResponderDependencies = Readonly<{
   clock: Clock
   random: Random
   dataDirectory: string
-  /** Does this node's part of an order to all nodes. */
+  /** Runs a hive-wide admin command on this node. */
   obey: (order: AdminOrder) => Promise<void>
   baseOf: (shard: number, before: number) => Base | null
   sentOf: (shard: number) => Uint8Array | null
-  /** Records that wait on this node's disk for the NATS servers. */
+  /** Number of spooled records that NATS has yet to accept. */
   recordsSpooled: () => number
   /** Fetches blocks that another node had before it joined the hive. */
   bring: (files: readonly CopiedFile[], from: number) => Promise<void>
@@ -40,7 +41,7 @@ const askable = new Map<string, Operation<unknown, unknown>>(
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
-/** Files for another node's replica are removed if it has not read them for this time. */
+/** A transfer that has not been read for this long is removed when the next one starts. */
 const forgottenMs = 600_000
 
 export class PeerResponder {
@@ -118,7 +119,7 @@ export class PeerResponder {
     })
   }
 
-  /** Moves the files of a replica to another directory of this node. */
+  /** Ends a transfer to this node itself by moving its files to `directory`. */
   take(transferId: string, directory: string): void {
     this.#deps.disk.rename(this.#given.get(transferId)!.directory, directory)
     this.#given.delete(transferId)

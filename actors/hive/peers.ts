@@ -1,4 +1,5 @@
-// Requests to other nodes of the hive, by HTTP. A request ends early when its node becomes unresponsive, or when the network does not reach it any more.
+// Sends HTTP requests to other nodes of the hive. Requests may run for minutes, so they do not rely on their timeout alone: they are
+// cancelled when the node's heartbeats stop, when it fails a ping, or when it has restarted.
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -14,9 +15,9 @@ import {
 } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
 
-/** Larger query results would be too much for the node that asks. */
+/** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
-/** When a request takes longer, the other node is asked whether it is still there. */
+/** The interval and timeout of pings while a request is pending. */
 const patienceMs = 2_000
 
 export class Peers {
@@ -44,7 +45,7 @@ export class Peers {
     return client
   }
 
-  /** Throws the other node's error, or UNAVAILABLE if that node can't be reached or stops answering. */
+  /** Throws the other node's error, or UNAVAILABLE if that node is unreachable or stops responding. */
   async request(node: number, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
     const membership = this.#membership
     const { table } = membership
@@ -93,10 +94,7 @@ export class Peers {
     })
   }
 
-  /**
-   * Pings a node while it works on a request. Calls `lost` when the node does not answer, or has restarted since the request. Returns a function that stops
-   * the pings.
-   */
+  /** Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop function. */
   #whileReached(peer: ClusterNode, lost: () => void): () => void {
     let timer = this.#clock.after(patienceMs, () => void request())
     let isOver = false
@@ -105,7 +103,7 @@ export class Peers {
       try {
         const waitedMs = this.#clock.monotonicMs() - startMs
         const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
-        // answers of older versions do not contain the time since their start
+        // Older versions do not report their uptime.
         const answeringMs = status === 200 ? ((decodePeerMessage(body) as number | null) ?? Infinity) : 0
         if (isOver) return
         if (answeringMs < waitedMs) lost()

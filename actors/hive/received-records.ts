@@ -1,5 +1,6 @@
-// Keeps on this node's disk the records that its replicas have received since their newest snapshots. The NATS servers have them too, but may lose them while
-// all nodes with a shard are down. New records are written together ten times a second at most, which costs next to nothing.
+// A local write-ahead log of the records that this node's replicas have received since their last snapshots. NATS has them too, but may
+// lose them while all replicas of a shard are down. Writes are batched, normally ten a second. A file is removed once snapshots cover all
+// its records.
 //
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
@@ -14,9 +15,9 @@ import type { LogRecord } from '../../cluster/ports.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
-/** For how long a record may be in the memory of this node alone; its writer keeps it for longer (hive-log.ts). */
+/** How long a record may wait in memory before it is written. Its writer keeps it for longer than that (hive-log.ts). */
 export const writeEveryMs = 100
-/** After a failed write, each attempt begins a new file. */
+/** The delay after a failed write. It is longer, because each attempt creates a new file. */
 const retryMs = 1_000
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
@@ -26,12 +27,14 @@ const partHeadBytes = 8
 const entryHeadBytes = 32
 /** Size at which a new file begins, because files are only removed as a whole. */
 const fileBytesDefault = 16 << 20
-/** Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new ones are not stored. */
+/**
+ * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new ones are not stored.
+ */
 const waitingBytes = 1 << 20
 const waitingBytesMax = 64 << 20
 
 type Entry = LogRecord & Readonly<{ shard: number }>
-/** `lasts`: offset of the newest record of each shard that is in no snapshot. */
+/** `lasts`: by shard, the file's highest offset, unless a snapshot covers it. */
 type Written = { readonly path: string; readonly lasts: Map<number, number> }
 type Open = { readonly file: DiskFile; size: number; readonly written: Written }
 
@@ -41,7 +44,7 @@ export class ReceivedRecords {
   readonly #files: Written[] = []
   /** By shard: offset of the last record received, also before this start. */
   readonly #lasts = new Map<number, number>()
-  /** By shard: last offset that a snapshot has. */
+  /** By shard: the last offset that a snapshot covers. */
   readonly #saved = new Map<number, number>()
   #next = emptyPart()
   #spare = emptyPart()
@@ -79,7 +82,7 @@ export class ReceivedRecords {
 
   /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
   take(shard: number, { offset, publisher, sequence, bytes }: LogRecord): void {
-    // after a restart, of the node or of a worker, some records are read again
+    // Skip records that are read again after a node or worker restart, and all records while the disk is too slow.
     if (offset <= (this.#lasts.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
     this.#lasts.set(shard, offset)
     const next = this.#next
@@ -133,11 +136,11 @@ export class ReceivedRecords {
       this.#hasFailed = false
       part.length = partHeadBytes
     } catch (thrown) {
-      // readers stop at a failed write, so the next one begins a new file
+      // Readers stop at a torn write, so the next write must go to a new file.
       this.#end()
       if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now') // prettier-ignore
       this.#hasFailed = true
-      // this part is written again, followed by the records that have arrived since
+      // Retry this part, followed by the records that have arrived since.
       part.raw(this.#next.written().subarray(partHeadBytes))
       this.#next.length = partHeadBytes
       this.#spare = this.#next
@@ -170,13 +173,13 @@ export class ReceivedRecords {
     this.#open = null
   }
 
-  /** A snapshot has everything up to this offset. */
+  /** Called when a snapshot covers a shard up to `offset`. Removes the files that are no longer needed. */
   saved(shard: number, offset: number): void {
     this.#saved.set(shard, offset)
     for (const written of this.#files.slice()) {
       const { lasts } = written
       if ((lasts.get(shard) ?? Infinity) <= offset) lasts.delete(shard)
-      // the newest file may still grow
+      // The newest file may still grow.
       if (lasts.size === 0 && written !== this.#files.at(-1)) this.#remove(written)
     }
   }

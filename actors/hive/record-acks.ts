@@ -1,7 +1,9 @@
-// The leader of a shard reports to the writer of each record that it was applied, and which samples were rejected. Only then is an append complete.
-// A node that returns and is the leader again may have a large backlog, so the node that replaced it continues to send acks for a while.
-// A new leader waits until the previous one has given up leadership, or has been unresponsive for seconds: if that one has just lost contact, it still answers
-// queries, without the newest records and without a warning.
+// Sends and receives acks. After applying a record, the shard leader sends its writer an ack that lists the rejected samples. Only then is
+// the append complete, so a later query to the leader sees the samples.
+//
+// Two rules cover a change of leader. The old leader keeps sending acks for a while, because the new one may have a large backlog. The new
+// leader holds its acks until the old one has stepped down or timed out: a leader that was just partitioned still serves queries, and would
+// omit acknowledged samples without a warning.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { unresponsiveMs } from '../membership/liveness.ts'
@@ -9,18 +11,18 @@ import { acknowledgerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { HiveLog } from './hive-log.ts'
 
-/** `isPartial`: the replica lacks older records, so that it may have taken samples that in-sync replicas refuse. */
+/** `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject. */
 export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean) => void
 type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
-/** `offsets`: shard and offset of each record of one writer, in turn. `refusals` and `partial` name records by their index in `offsets`. */
+/** Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it. */
 type AckBatch = { offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
-/** How long a former leader continues to send acks: less than the time after which readers trust the new one (hive-holders.ts). */
+/** How long a former leader keeps sending acks. It must be less than `settledMs`, after which queries trust the new leader. */
 const ackGraceMs = 8_000
 
 const unsureMs = 1_100
 const claimedPollMs = 20
-/** How long a record waits for the previous leader at most. A node that still claims the shard then has contact, and receives the records too. */
+/** The longest that an ack is held. An old leader that still claims the shard by then is connected, and receives the records too. */
 const claimedMsMax = unresponsiveMs + 1_000
 
 const subjectOf = (node: number): string => `hive.applied.${node}`
@@ -34,9 +36,9 @@ export class RecordAcks {
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
   readonly #waiting = new Map<number, AckBatch>()
-  /** Records that were applied while this node was partitioned. */
+  /** Acks of records that were applied while this node was partitioned. */
   readonly #unsure: Applied[] = []
-  /** By shard: records that wait for the previous leader, in order. A writer takes an ack for one of all earlier records, and would miss their refusals. */
+  /** By shard: held acks, in order. Acks are cumulative: sending a later one first would hide earlier rejections. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
   #onApplied: OnApplied = () => {}
 
@@ -53,24 +55,24 @@ export class RecordAcks {
     })
   }
 
-  /** Sets the function that is called for this node's own records. */
+  /** Sets the handler for acks of this node's own records. */
   onAck(onApplied: OnApplied): void {
     this.#onApplied = onApplied
   }
 
-  /** Whether this node reports to writers which records of a shard are applied. */
+  /** Whether this node currently sends acks for a shard. */
   acknowledges(shard: number): boolean {
     return (
       acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
     )
   }
 
-  /** A replica on this node has applied a record. */
+  /** Called when a local replica has applied a record. Sends the ack if this node is responsible for it. */
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]
     if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
-    // While this node does not hear the others, it cannot know whether it is the leader: after a reconnection, it hears them within a second
+    // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a second.
     if (this.#unsure.push(record) === 1)
       this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
   }
@@ -100,14 +102,17 @@ export class RecordAcks {
     return acknowledgerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
-  /** A node that was partitioned together with its server has heard its own heartbeats all the time. So another node may have seemed unresponsive, and have been the leader until just now. */
+  /**
+   * Whether another node may still act as leader. A node that was partitioned together with its NATS server kept receiving its own
+   * heartbeats, so after a recent NATS failure, a peer that looked dead may have led this shard until now.
+   */
   #mayBeClaimed(shard: number): boolean {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
-    // no node stands in for the first one of the table because of a single lost response
+    // This node is the preferred leader, and a single failed request does not cause a failover.
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 

@@ -1,4 +1,5 @@
-// `remote_write` on a node of a hive: a sender for each shard of which it has a replica, and the metadata of its own targets.
+// Remote write on a node of a hive. It runs one ShardSender per shard, which sends while this node leads the shard and otherwise stands by,
+// and polls them every second and on membership changes. A separate sender without samples sends the metadata of this node's targets.
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { Timer } from '../../src/ports/clock.ts'
@@ -28,7 +29,7 @@ export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
   readonly #file: PositionsFile
-  /** Sends metadata, and no shard's samples. */
+  /** Sends only metadata. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
   #asked: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
@@ -47,7 +48,7 @@ export class HiveRemoteWrite {
   async apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
     const { hiveLog, membership } = this.#deps
     const { table } = membership
-    // credentials that cannot be used refuse the configuration here, before anything has changed
+    // This comes first, so that unusable credentials reject the configuration before anything has changed.
     await this.#own.apply(options, externalLabels)
     const config = { options: options.map((one) => shareOf(one, table.rows.length)), externalLabels }
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
@@ -58,7 +59,7 @@ export class HiveRemoteWrite {
     } else if (this.#senders.length === 0) await this.#begin(config)
   }
 
-  /** Resolves when this node sends its shards, or after `beginMsMax`. A new endpoint gets the samples that are appended after that. */
+  /** Starts the senders and waits up to `beginMsMax` for their first poll. A new endpoint gets the samples appended after that. */
   async #begin(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, sent, remoteWrite } = this.#deps
     hiveLog.sendAlong(true)
@@ -72,7 +73,7 @@ export class HiveRemoteWrite {
     await Promise.race([this.#poll(), remoteWrite.clock.sleep(beginMsMax)])
   }
 
-  /** Asked once for all shards. */
+  /** Cached briefly, so that all shards share one request. */
   #allMetadata(): Promise<readonly SentMetadata[]> {
     const nowMs = this.#deps.remoteWrite.clock.monotonicMs()
     if (this.#asked === null || nowMs - this.#asked.atMs > metadataEveryMs)
@@ -91,19 +92,19 @@ export class HiveRemoteWrite {
     })
   }
 
-  /** For another node: the series that the refs of a shard stood for, at the last base before a record; null if this node has none. */
+  /** Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none. */
   baseOf(shard: number, before: number): Base | null {
     const offset = this.#file.bases(shard).findLast((one) => one < before)
     return offset === undefined ? null : this.#file.readBase(shard, offset)
   }
 
-  /** For another node: the progress of remote write in a shard; null if this node does not know it. */
+  /** Serves another node the remote-write progress of a shard; null if it is unknown here. */
   sentOf(shard: number): Uint8Array | null {
     const known = this.#senders[shard]?.known ?? null
     return known === null ? null : encodeSent(known)
   }
 
-  /** Called when this node's replica of a shard continues in a log that begins at `first`. Stores the series that the refs stand for there, so that sending can begin there. */
+  /** Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can start from it. */
   async begins(shard: number, first: number): Promise<void> {
     if (this.#senders.length === 0) return
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
@@ -123,7 +124,10 @@ export class HiveRemoteWrite {
   }
 }
 
-/** Divides the parallel requests of an endpoint among the shards, so that all together make as many as one node would. Metadata does not go by shard. */
+/**
+ * Divides an endpoint's concurrency among the shards, so that the hive makes about as many parallel requests as a single node would. Shards
+ * send metadata only in remote write 2.0, where it accompanies the samples.
+ */
 function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOptions {
   const { queue, metadata, protobufMessage } = options
   const isBeside = protobufMessage !== 'prometheus.WriteRequest'

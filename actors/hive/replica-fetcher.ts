@@ -1,5 +1,5 @@
-// Creates a replica of a shard from another node's files: fetches all of them into a separate directory, then moves each to its place, the shard's
-// directory last. Files that were complete before an interruption are not fetched again.
+// Downloads the files of a replica from another node, at a limited rate. They go to a staging directory and are then moved into place, the
+// shard's directory last. After an interruption, complete files are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 import type { Clock } from '../../src/ports/clock.ts'
@@ -20,7 +20,7 @@ export class ReplicaFetcher {
   /** When the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
   bytesFetched = 0
-  /** Bytes of the replicas that are being made, by shard. */
+  /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
   constructor(deps: ReplicaFetcherDependencies) {
@@ -28,10 +28,10 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Resolves when all files are in their places. The caller releases the other node's files when the shard follows its log. The files and the log together
-   * must have all records up to `until`.
+   * Resolves when all files are in place. The caller must call `release` once the replica follows its log, and check that files and log
+   * together reach the offset `until`.
    * @param clear removes this node's old files of the shard, once the new ones are fetched.
-   * @param reusesBlocks false if this node's blocks of the shard may lack samples: they have the same names as those of an in-sync replica.
+   * @param reusesBlocks false if the local blocks may lack samples although their names match those of an in-sync replica.
    */
   async make(
     shard: number,
@@ -46,7 +46,7 @@ export class ReplicaFetcher {
     for (const [block, own] of Map.groupBy(all, ({ name }) => blockOf(name))) {
       const path = `${dataDirectory}/${block}`
       if (block === '' || !disk.exists(path)) continue
-      // replicas that followed different logs may have cut different blocks of the same window
+      // Replicas that followed different logs may have different blocks under the same name, so compare the file sizes.
       if (!isOf(disk, path, shard) || (reusesBlocks && own.every((file) => hasSize(disk, dataDirectory, file)))) reused.add(block)
     }
     const files = all.filter(({ name }) => !reused.has(blockOf(name)))
@@ -157,14 +157,14 @@ export class ReplicaFetcher {
   #placeBlocks(directory: string): void {
     const { disk, dataDirectory } = this.#deps
     for (const name of disk.list(`${directory}/blocks`)) {
-      // another shard may have brought the same block of another program in the meantime
+      // A foreign block belongs to all shards, so the transfer of another shard may have placed it already.
       if (!disk.exists(`${dataDirectory}/${name}`)) disk.rename(`${directory}/blocks/${name}`, `${dataDirectory}/${name}`)
     }
     disk.syncDirectory(dataDirectory)
   }
 }
 
-/** Name of the block a file belongs to, or '' for a file of the shard's own. */
+/** The name of the block that a file belongs to, or '' for a file in the shard's directory. */
 function blockOf(name: string): string {
   return name.startsWith('blocks/') ? name.split('/')[1]! : ''
 }

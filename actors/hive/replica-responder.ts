@@ -1,4 +1,6 @@
-// Answers requests of this and other nodes from this node's replicas of shards, when these have applied all earlier records.
+// Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
+// every record that the query must see. If it cannot ensure that, it throws UNAVAILABLE, and the caller tries another replica
+// (hive-holders.ts).
 import { encodeTable } from '../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
@@ -30,7 +32,7 @@ const patientWaitMs = 10_000
 /** A replica that lacks more records than this is still catching up. */
 const behindMax = 20
 const appliedPollMs = 5
-/** How long a response to another node waits for the end of a log from the servers. */
+/** How long `view` waits for NATS to report the end of a log. */
 const viewWaitMs = 1_000
 
 export class ReplicaResponder implements OwnReplicas {
@@ -67,7 +69,7 @@ export class ReplicaResponder implements OwnReplicas {
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
-    // a node that is partitioned misses other nodes' writes, so only callers that know this may use its replicas
+    // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
     if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
@@ -78,7 +80,7 @@ export class ReplicaResponder implements OwnReplicas {
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
-        // other nodes may have continued in a log that this replica does not follow
+        // Other nodes may have moved on to a new log that this replica does not follow.
         if (!isPatient && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
@@ -89,14 +91,14 @@ export class ReplicaResponder implements OwnReplicas {
       }),
     )
     const responses = await workers.requestAbout(shards, operation, request, signal)
-    // the responses may lack a replica that was dropped in the meantime
+    // If a replica was dropped or replaced during the query, the result may be incomplete.
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
     return responses
   }
 
-  /** Returns this node's knowledge, for a node that gets no response from the servers. If this node gets none either, the end is the last record received or written here. */
+  /** Returns this node's view of some shards. If NATS does not confirm the end of a log, it reports the highest offset known here. */
   async view(shards: readonly number[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership
@@ -106,7 +108,7 @@ export class ReplicaResponder implements OwnReplicas {
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isPartitioned) return applied
       const confirmed = hiveLog.endOf(shard).then(
-        // the end of a new, empty log says nothing about the lost one
+        // The end of a new, empty log says nothing about the lost one.
         (end) => (workers.isFollowing(shard) ? { end, isSure: true } : applied),
         () => applied,
       )
@@ -131,17 +133,18 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /**
-   * Whether a replica may lack records that another node acknowledged while it stood in for this one. That is so until the servers confirm the end of this
-   * shard's log: after a split, they answer for some logs long before others. A node that is partitioned together with its server still hears its own heartbeats.
+   * Whether the replica may lack records that another node acknowledged as interim leader. This holds until NATS confirms the end of this
+   * shard's log, because after a partition some logs recover long before others. `isPartitioned` is not enough: a node that is partitioned
+   * together with its NATS server still receives its own heartbeats.
    */
   #mayLack(shard: number): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // a pause of the logs alone is normal where little is written, and a pause of heartbeats alone means that another node was down
+    // Only a gap in both log responses and heartbeats suggests a partition. The first alone means few writes, the second a peer's outage.
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
-  /** The end of a shard's log. If the servers do not answer, throws if another node could answer, else returns 0. */
+  /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
   async #endOf(shard: number, isPatient: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
@@ -160,7 +163,7 @@ export class ReplicaResponder implements OwnReplicas {
           shard,
         })
       await clock.sleep(appliedPollMs)
-      // records that arrived in the meantime would otherwise wait to be applied together
+      // Records that arrived meanwhile would otherwise wait to be applied in a batch.
       workers.hurry([shard])
     }
   }

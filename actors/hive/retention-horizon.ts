@@ -1,10 +1,11 @@
-// With `storage.tsdb.retention.size`, all nodes of a hive keep samples for the same time, as long as the fullest node can, so that sums over old
-// times include all series. Each node publishes the latest such time that it knows when it checks its blocks, so that all nodes learn of it.
+// Aligns size-based retention (`storage.tsdb.retention.size`) across the hive. All nodes delete blocks up to the same time, set by the
+// fullest node; otherwise queries over old data would see only some shards. Each node publishes the latest cutoff that it knows whenever it
+// checks its blocks.
 import type { Bus } from '../../cluster/ports.ts'
 
 const subject = 'hive.room'
 
-/** `limit` is the configured size of the node that publishes: only nodes with the same one follow, so that a mistyped flag costs no other node's samples. */
+/** `limit` is the publisher's size limit. Only nodes with the same limit follow, so that a mistyped flag deletes nothing on other nodes. */
 type Room = Readonly<{ limit: string; fromMs: number }>
 
 export class RetentionHorizon {
@@ -20,7 +21,7 @@ export class RetentionHorizon {
     })
   }
 
-  /** Some node with this limit has no room for blocks that end at this time or before; -Infinity: all have room. */
+  /** The cutoff: some node with this limit has no room for blocks that end at or before it. -Infinity if all have room. */
   fromMs(limit: string): number {
     return this.#heard.get(limit) ?? -Infinity
   }

@@ -1,5 +1,5 @@
-// The log of one shard, for remote write. The newest records of this node's replica stay in memory, so a sender without a backlog does not
-// use the NATS servers; one with a backlog reads from them.
+// The log of one shard as remote write reads it. The newest records that the local replica receives are cached in memory, so only a sender
+// with a backlog reads from NATS. Records of a lost log are rebuilt from stored samples (stored-records.ts).
 import type { LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
 import type { RetainedLog } from '../remote-write/manager.ts'
@@ -7,7 +7,7 @@ import type { HiveLog } from './hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
 
 const recentBytesMax = 1 << 20
-/** Many small records take as long to read as a few large ones. */
+/** The minimum size at which a record is counted, because many small records take as long to read as a few large ones. */
 const recordBytesMin = 1 << 10
 const pollMs = 1_000
 /** How many records at the beginning of a new log may have samples that were already sent from the lost one. */
@@ -22,7 +22,7 @@ export type SentLogDependencies = Readonly<{
   beginNew?: number | undefined
 }>
 
-/** Remote write knows the shard as number 0. */
+/** Presents one shard to remote write as a single-shard log. */
 export class SentLog implements RetainedLog {
   readonly endsAtOpen = [Infinity]
   readonly segment = 0
@@ -32,10 +32,10 @@ export class SentLog implements RetainedLog {
   readonly pollMs = pollMs
   readonly #deps: SentLogDependencies
   #recent: LogRecord[] = []
-  /** The last records of the previous log, which the servers have lost. */
+  /** The cached last records of the previous log, which NATS has lost. */
   #before: readonly LogRecord[] = []
   #recentBytes = 0
-  /** How often records were made of samples. */
+  /** Number of times records were rebuilt from storage after a log was lost. */
   #made = 0
   /** Count and size of all records received here. */
   #seen = { records: 0, bytes: 0 }
@@ -53,7 +53,7 @@ export class SentLog implements RetainedLog {
     const { length } = record.bytes
     const last = recent.at(-1)?.offset
     if (last !== undefined && record.offset !== last + 1) {
-      // a storage worker that has restarted reads some records again
+      // A restarted storage worker reads some records again.
       if (record.offset <= last) return
       if (isLaterLog(record.offset, last)) this.#before = this.#recent
       this.#recent = []
@@ -61,13 +61,13 @@ export class SentLog implements RetainedLog {
     }
     this.#seen.records++
     this.#seen.bytes += Math.max(length, recordBytesMin)
-    // the original bytes go to the storage worker
+    // Copy the bytes, because the originals go to the storage worker.
     this.#recent.push({ ...record, bytes: record.bytes.slice() })
     this.#recentBytes += length
     while (this.#recentBytes > recentBytesMax) this.#recentBytes -= this.#recent.shift()!.bytes.length
   }
 
-  /** Up to this offset a receiver may already have some samples of a request: how far a lost log was sent is only known to the second. */
+  /** Up to this offset, a receiver may get duplicate samples, because progress in a lost log is only known to the second. */
   get repeatedUntil(): number {
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     return begin === 1 ? 0 : begin + repeatedRecords
@@ -81,7 +81,7 @@ export class SentLog implements RetainedLog {
     return this.#deps.hiveLog.isFull
   }
 
-  /** Estimated size of the records that the servers keep, by the average of those received here. */
+  /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
     const { records, bytes } = this.#seen
     return (this.end() + 1 - this.first()) * (records === 0 ? recordBytesMin : bytes / records)
@@ -105,7 +105,7 @@ export class SentLog implements RetainedLog {
       for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
         yield record
         next = record.offset + 1
-        // the remaining records are in memory
+        // The remaining records are cached.
         if (next >= (this.#recent[0]?.offset ?? Infinity)) break
       }
     }
@@ -117,7 +117,7 @@ export class SentLog implements RetainedLog {
     }
   }
 
-  /** The last record that can be read now: the servers may have newer ones that have not arrived yet. */
+  /** The last offset that can be read now. NATS may have newer records that have not arrived yet. */
   end(): number {
     return this.#recent.at(-1)?.offset ?? this.#deps.log.end(this.#deps.shard)
   }

@@ -1,6 +1,6 @@
-// The progress of remote write in one shard, stored as one value on the NATS servers, so that another node can continue. The value also contains the
-// node that sends. It is written before every request, and a node stops sending when another one has replaced its value. So there is never more than one sender,
-// and a request that was being sent when its node failed is repeated unchanged.
+// Stores the remote-write progress of one shard in NATS, so that another node can resume it. The value also names the sending node. It is
+// updated by compare-and-set before every request, and a node stops sending once another has overwritten it. So there is only one sender at
+// a time, and a request that was in flight when its node failed is repeated unchanged.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -11,13 +11,13 @@ import type { Base } from '../remote-write/announced.ts'
 import type { EndpointPositions } from '../remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../remote-write/positions-file.ts'
 
-/** How often positions are stored while nothing is sent: they then only pass records that need no sending. */
+/** How often positions are stored while nothing is sent. They then only advance past records that need no sending. */
 const idleWriteMs = 30_000
 const retryMs = 500
 const triesMax = 3
 
 type Endpoints = ReadonlyMap<string, EndpointPositions>
-/** `owner` is the node that sends; 0 if no node sends, and there is no unanswered request. */
+/** `owner` is the sending node; 0 after a clean handover, with no request in flight. */
 export type Sent = Readonly<{ owner: number; endpoints: Endpoints }>
 export type Taken = Sent & Readonly<{ version: number }>
 
@@ -46,7 +46,7 @@ export function neededOf({ endpoints }: Sent): number {
   return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
 }
 
-/** Adapts positions to a log that begins at `begin` and has replaced a lost one: unanswered requests from the lost log can't be repeated unchanged. */
+/** Adapts positions to a replacement log that starts at `begin`. In-flight requests from the lost log cannot be repeated unchanged. */
 export function sentInLog(sent: Taken, begin: number): Taken {
   const all = Array.from(sent.endpoints, ([key, { done, sending }]) => {
     const isLost = done.some((row) => row[0]! < begin)
@@ -60,7 +60,7 @@ export type SentPositionsDependencies = Readonly<{
   /** This node. */
   node: number
   value: VersionedValue
-  /** Stores the bases: which series the refs stand for at an offset. */
+  /** Stores the bases: the mappings from series refs to labels at given offsets. */
   file: PositionsFile
   clock: Clock
   /** Called when another node has taken over. */
@@ -76,7 +76,7 @@ export class SentPositions implements PositionStore {
   #check = 0
   #stored: Endpoints
   #storedMs = 0
-  /** The last write, and one that waits for it. */
+  /** The latest write, and the write that is queued but has not started. */
   #last: Promise<boolean> = Promise.resolve(true)
   #next: Promise<boolean> | null = null
   /** Another node sends the shard now. */
@@ -90,14 +90,14 @@ export class SentPositions implements PositionStore {
     this.#version = version
   }
 
-  /** Makes this node the sender. Null if another one was faster. */
+  /** Makes this node the sender. Returns null if another node won the race. */
   static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
     const endpoints = before?.endpoints ?? new Map<string, EndpointPositions>()
     const version = await deps.value.write(encodeSent({ owner: deps.node, endpoints }), before?.version ?? 0)
     return version === null ? null : new SentPositions(deps, endpoints, version)
   }
 
-  /** The positions as this node knows them, with the version that the servers have. */
+  /** The current positions, with the version of the value in NATS. */
   get taken(): Taken {
     return { owner: this.#owner, endpoints: this.#endpoints, version: this.#version }
   }
@@ -135,7 +135,7 @@ export class SentPositions implements PositionStore {
 
   close(): void {}
 
-  /** Stores the positions. Changes that gather during a write are stored together by the next one. */
+  /** Stores the positions. Changes made during a write are batched into the next one. */
   #store(): Promise<boolean> {
     if (this.#next !== null) return this.#next
     const next = this.#last.then(() => {
@@ -147,7 +147,7 @@ export class SentPositions implements PositionStore {
     return next
   }
 
-  /** Resolves with false if the value may not be stored. Never rejects. */
+  /** Resolves with false if the write is not confirmed. Never rejects. */
   async #put(): Promise<boolean> {
     const { value, clock, node, onLost } = this.#deps
     const endpoints = new Map(this.#endpoints)
@@ -163,7 +163,7 @@ export class SentPositions implements PositionStore {
           this.#storedMs = clock.monotonicMs()
           return true
         }
-        // the response to an earlier write may have been lost
+        // A version conflict is either a takeover or this node's own earlier write, whose response was lost.
         const found = await readSent(value)
         if (found !== null && found.owner !== node) {
           this.isLost = true

@@ -1,4 +1,6 @@
-// This node's replicas of shards: creates those that the hive's table assigns to this node from another node's files, and drops those that it no longer assigns.
+// Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard with the replica that
+// it holds, and starts the work that `nextStates` lists: create a replica from another node's files, build a partial one from the log,
+// replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
 import { logOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -23,18 +25,18 @@ export type ShardReplicasDependencies = Readonly<{
   fetcher: ReplicaFetcher
   /** Appends the samples that a replica received after an offset to the current log. */
   handOver: (shard: number, offset: number, isWanted: () => boolean) => Promise<HandedOver>
-  /** Whether a replica that ends at this offset was read from a snapshot, and lacks later records that its node had applied. */
+  /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
   isTorn: (shard: number, offset: number) => boolean
   peers: Pick<Peers, 'request'>
   clock: Clock
   logger: Logger
 }>
 
-/** What the table of the hive says of this node and a shard. `spare`: this node has a partial replica, while a node with an in-sync one is alive. */
+/** This node's role in a shard according to the table. `spare`: it has a partial replica although an in-sync one is alive. */
 type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
-/** The state of this node's replica. `former`: a replica of a log that has been replaced. `outdated`: a replica that must be replaced. */
+/** The replica that this node holds. `former`: it follows a log that has been replaced. `outdated`: it must be fetched again. */
 type Held = 'nothing' | 'outdated' | 'former' | 'current'
-/** What this node is doing with its replica. All states but the first are work that ends in `idle`. */
+/** The work in progress on a replica, which always ends in `idle`. `givingWay`: waiting to give up a partial replica. */
 type State = 'idle' | 'making' | 'renewing' | 'demoting' | 'makingPartial' | 'givingWay' | 'dropping'
 
 /** The state that follows `idle`. A replica of a former log waits until log-changes.ts has determined where it continues. */
@@ -48,16 +50,16 @@ const nextStates: Readonly<Record<Role, Readonly<Record<Held, State>>>> = {
 
 type Replica = {
   state: State
-  /** How often this node has begun to make or drop its replica. */
+  /** Counts attempts to create or drop the replica, so that a query can detect one that overlapped with it. */
   moves: number
   isOutdated: boolean
-  /** This node is reporting that it has no more samples of a lost log. */
+  /** A table update by `#report` is in progress. */
   isReporting: boolean
 }
 
 const transfersAtOnceMax = 2
 const retryMs = 2_000
-/** A replica that takes longer to answer is still catching up. */
+/** A replica that takes longer than this to reach the end of the log is considered to be still catching up. */
 const inSyncWaitMs = 5_000
 const catchUpPollMs = 50
 
@@ -85,19 +87,19 @@ export class ShardReplicas {
     })
   }
 
-  /** Whether this node has a replica of the log that is in use. */
+  /** Whether this node has a replica that follows the shard's current log. */
   isInUse(shard: number): boolean {
     const { membership, workers } = this.#deps
     return workers.holds(shard) && workers.positionOf(shard)?.log === logOf(membership.table.rows[shard]!)
   }
 
-  /** Whether a replica is being made or dropped, and cannot answer queries. */
+  /** Whether a replica is being created or dropped, and cannot serve queries. */
   isMoving(shard: number): boolean {
     const { state } = this.#replicas[shard]!
     return state !== 'idle' && state !== 'givingWay'
   }
 
-  /** How often this node has begun to make or drop its replica of a shard. */
+  /** Number of times this node has started to create or drop its replica of a shard. */
   movesOf(shard: number): number {
     return this.#replicas[shard]!.moves
   }
@@ -106,7 +108,8 @@ export class ShardReplicas {
     const { membership } = this.#deps
     const { number } = membership
     if (ready.includes(number)) return 'ready'
-    // A node that is to have both kinds begins with the partial replica, because an in-sync one needs a source. But it keeps an old replica, which may be the best one left
+    // A node with both roles builds the partial replica first, because an in-sync one needs a live source. But it does not give up an old
+    // replica for that, which may be the best one left.
     if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
     if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
@@ -118,12 +121,13 @@ export class ShardReplicas {
     return this.isInUse(shard) ? 'current' : 'former'
   }
 
-  /** Begins the changes that the table requires. */
+  /** Starts the work that the table requires. */
   readonly #poll = (): void => {
     const { membership } = this.#deps
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
-      // such a replica follows the current log, but has older samples that the others lack. Of two such replicas, one is replaced first
+      // A diverged replica follows the current log but has older samples that the others lack. If two have diverged, the node with the
+      // higher number replaces its replica first, so that the other remains as a source.
       const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
       const isSource = (node: number): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
       if (isDiverged && row.ready.some(isSource)) this.#replicas[shard]!.isOutdated = true
@@ -137,7 +141,7 @@ export class ShardReplicas {
     })
   }
 
-  /** Begins the work of a state. After a failure, the node waits before it looks at the table again. */
+  /** Starts the work of a state. After a failure, waits `retryMs` before checking the table again. */
   #enter(shard: number, state: Exclude<State, 'idle'>): void {
     const { workers, clock, logger } = this.#deps
     const replica = this.#replicas[shard]!
@@ -151,7 +155,7 @@ export class ShardReplicas {
         await clock.sleep(retryMs)
       })
       .finally(() => {
-        // a replica that is being dropped may have begun to move in the meantime
+        // `givingWay` can be superseded by other work, which then owns the state.
         if (replica.state !== state) return
         if (!workers.holds(shard)) replica.isOutdated = false
         replica.state = 'idle'
@@ -189,7 +193,7 @@ export class ShardReplicas {
     )
   }
 
-  /** Gives the partial replica up as soon as an in-sync one answers. */
+  /** Gives up the partial replica once an in-sync one has caught up and responds. */
   async #dropPartial(shard: number): Promise<void> {
     const { membership, clock, logger } = this.#deps
     if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(retryMs)
@@ -197,7 +201,7 @@ export class ShardReplicas {
     await membership.dropPartial(shard)
   }
 
-  /** Reports in the table that this node has no more samples of a lost log, which others wait for. */
+  /** Records in the table that this node has no more samples of a lost log to contribute. Until then, queries report a gap. */
   #report(shard: number): void {
     const replica = this.#replicas[shard]!
     if (replica.isReporting) return
@@ -214,7 +218,7 @@ export class ShardReplicas {
   async #isInSyncElsewhere(shard: number): Promise<boolean> {
     const { membership, peers, hiveLog, workers } = this.#deps
     const { end } = await hiveLog.refresh(shard)
-    // for a lost log, the servers answer that it is empty
+    // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
     const about = { shards: [shard], offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
@@ -227,7 +231,7 @@ export class ShardReplicas {
 
   async #make(shard: number): Promise<void> {
     const { membership, workers, fetcher, log, clock, logger } = this.#deps
-    // a node that is partitioned could not follow the log
+    // A partitioned node could not follow the log.
     while (membership.isPartitioned && !this.#stopped) await clock.sleep(retryMs)
     if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
     const startMs = clock.monotonicMs()
@@ -244,15 +248,15 @@ export class ShardReplicas {
         replica.isOutdated = false
       }
       const made = await fetcher.make(shard, from, clear, !isPartial)
-      // updates the end of the log
+      // The replica must know the current end of the log when it opens.
       await log.refresh(shard)
       await workers.hold(shard)
       await made.release()
       until = made.until
     } else await this.#catchUp(shard)
-    // the replica may now belong to an old log, and must be replaced
+    // The log may have been replaced meanwhile. Such a replica must not be promoted.
     if (!this.isInUse(shard) || replica.isOutdated) return
-    // the servers may have lost records that the other node has only in memory: a replica without them must never replace that node's
+    // NATS may have lost records that the source has only in memory. A replica without them must never replace the source's.
     if (workers.receivedTo(shard) < until) {
       await this.#drop(shard, true)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
@@ -261,7 +265,10 @@ export class ShardReplicas {
     logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
   }
 
-  /** Waits until a replica that this node had already has the whole log, or turns out to be too old for it. Other replicas may be dropped once this one counts. */
+  /**
+   * Waits until an existing replica has reached the end of the log or turns out to be outdated. It must not be promoted earlier, because
+   * promotion allows other replicas to be dropped.
+   */
   async #catchUp(shard: number): Promise<void> {
     const { workers, hiveLog, clock } = this.#deps
     const { end } = await hiveLog.refresh(shard)
@@ -272,7 +279,7 @@ export class ShardReplicas {
     }
   }
 
-  /** Replaces the replica of a shard, because its log has continued without it or was replaced. */
+  /** Schedules a replica for replacement, because its log was trimmed past it or was replaced. */
   renew(shard: number): void {
     this.#replicas[shard]!.isOutdated = true
     this.#poll()
@@ -301,7 +308,7 @@ export class ShardReplicas {
     await this.#drop(shard, false)
   }
 
-  /** Drops a partial replica, or one that the table does not name. The log must have all its records: if the servers have lost some, this replica may be the only one with them. */
+  /** Drops a partial or unassigned replica, but only if the log has all its records: otherwise it may hold the only copy of some. */
   async #dropSpare(shard: number): Promise<void> {
     const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.refresh(shard)
@@ -322,7 +329,7 @@ export class ShardReplicas {
     return this.#replicas.filter(({ isOutdated }) => isOutdated).length
   }
 
-  /** A replica now follows the current log: begins changes that waited for this. */
+  /** Called when a replica has switched to the current log. Starts work that was waiting for this. */
   joined(): void {
     this.#poll()
   }

@@ -1,8 +1,8 @@
-// Remote write of one shard, on a node with a replica of it. The shard leader sends the shard's samples; the others store everything that they need to
-// continue at any point where the sender stops. A base contains the series that the refs stand for at an offset.
+// Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress in NATS (sent-positions.ts).
+// The other replicas stand by: they retain the log and keep bases, so that they can resume wherever the sender stops. A base is a snapshot
+// of the mapping from series refs to labels at one offset; the records after it cannot be decoded without it.
 //
-//   standing by ──first of the shard, and no other sender──▶ sending ──no longer the leader, or no contact──▶ hands over ──▶ standing by
-//      └ bases, the log from the first one on
+//   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
 import { Serial } from '../../src/base/serial.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
@@ -40,18 +40,18 @@ const newBaseBytes = 16 << 20
 const standByEveryMs = 10_000
 /** Age at which a new base is written: a node that takes over reads the log from the last base on. */
 const newBaseAgeMs = 600_000
-/** Bases gather while a receiver is down: above this number, every other one is removed. */
+/** Bases accumulate while a receiver is down. Above this number, every second one is removed. */
 const basesMax = 12
-/** How long to wait for nodes that may know the progress of remote write, if the servers have lost it. */
+/** How long to wait for nodes that may know the progress after NATS has lost it. */
 const lostMsMax = 10_000
 const baseDeadlineMs = 5_000
 const forgetMs = 600_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
-/** The maximum wait for a node that hands over, which waits for the responses to its requests. */
+/** The longest wait for the previous sender to finish its pending requests and hand over. */
 const handOverMsMax = 30_000
 
 type State =
-  /** Stores what it needs to take over. `keptMs`: when it last did this. */
+  /** Ready to take over. `keptMs`: when the bases were last updated. */
   | Readonly<{ kind: 'standingBy'; keptMs: number }>
   /** This node is the leader of the shard, but another node may still be sending. */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
@@ -67,11 +67,11 @@ export type SenderView = Readonly<{
   isHeld: boolean
   /** This node is the shard leader. */
   isLeader: boolean
-  /** Whether this node has no contact to the servers. */
+  /** This node is partitioned from NATS. */
   isPartitioned: boolean
 }>
 
-/** The next step of a node in the remote write of a shard. A sender without contact pauses, and continues later unless another node has taken over. */
+/** Decides a node's next step for one shard. A partitioned sender pauses, and resumes later unless another node has taken over. */
 export function nextStep({
   isSending,
   isLost,
@@ -89,11 +89,11 @@ export class ShardSender {
   readonly #deps: ShardSenderDependencies
   #config: SenderConfig
   #state: State = { kind: 'standingBy', keptMs: -Infinity }
-  /** How far the shard was sent, as last read from the servers or this node's disk, or as this node has left it. */
+  /** The progress as last read from NATS or disk, or as this node left it when it stopped sending. */
   #heard: Sent | null = null
-  /** How far this node had sent the shard when it could not store that at the servers. */
+  /** Progress that this node made but could not store in NATS. */
   #untold: Taken | null = null
-  /** Makes changes one after the other. */
+  /** Serializes state changes. */
   readonly #changes = new Serial()
   #isPolling = false
   #isStopped = false
@@ -110,7 +110,7 @@ export class ShardSender {
     }
   }
 
-  /** How far the shard is sent, as far as this node knows. */
+  /** The latest progress that this node knows of. */
   get known(): Sent | null {
     return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#untold ?? this.#heard)
   }
@@ -140,7 +140,7 @@ export class ShardSender {
     this.#isStopped = true
     return this.#changes.run(async () => {
       await this.#handOver()
-      // at the next start, the servers may have lost the progress of remote write
+      // Save the progress locally too, in case NATS has lost it by the next start.
       const { shard, file, remoteWrite } = this.#deps
       if (this.known === null) return
       await file.writeSent(shard, encodeSent(this.known)).catch((thrown: unknown) => {
@@ -152,7 +152,7 @@ export class ShardSender {
   async #poll(): Promise<void> {
     const { shard, membership, workers, log, remoteWrite } = this.#deps
     if (this.#isStopped) return
-    // a replica that is being opened has applied nothing yet
+    // A replica that is still opening has applied nothing yet, and does not count.
     const isHeld = workers.holds(shard) && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
     const state = this.#state
     const isSending = state.kind === 'sending'
@@ -162,7 +162,7 @@ export class ShardSender {
       nextStep({ isSending, isLost: isSending && state.positions.isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
     ) {
       case 'stay':
-        // another node may continue while this one has no contact
+        // Restart the wait after the partition, because another node may keep sending meanwhile.
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
         return
       case 'handOver':
@@ -178,7 +178,10 @@ export class ShardSender {
     }
   }
 
-  /** Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other nodes may still request them. */
+  /**
+   * Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other nodes may still request
+   * them.
+   */
   #forgetLater(nowMs: number): void {
     const { shard, file } = this.#deps
     if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < forgetMs) return
@@ -191,7 +194,7 @@ export class ShardSender {
     const { clock, logger } = remoteWrite
     const storedProgress = await readSent(value)
     const begin = logOf(membership.table.rows[shard]!)
-    // the servers may have lost the progress of remote write
+    // NATS may have lost the progress together with the log, so request it from the other nodes.
     const recalled = storedProgress === null && begin > 1 ? await this.#recall() : null
     const known =
       storedProgress !== null && storedProgress.version === this.#untold?.version
@@ -206,10 +209,10 @@ export class ShardSender {
       if (clock.monotonicMs() - sinceMs < (storedProgress === null ? lostMsMax : handOverMsMax)) return
     }
     const bases = file.bases(shard)
-    // if no node knows the progress of remote write, it begins with the oldest stored record of the lost log
+    // If no node knows the progress, start after the oldest base of the lost log.
     const beginNew = sent === null && begin > 1 && bases.includes(begin - 1) ? bases[0]! + 1 : undefined
     await log.refresh(shard)
-    // the servers have lost the log, and there is no other yet
+    // NATS has lost the log, and no new one has started yet.
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
     const onLost = (): void => void this.poll()
@@ -244,7 +247,7 @@ export class ShardSender {
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
   }
 
-  /** The progress of remote write according to the most advanced node. `isSure`: all living nodes have answered. */
+  /** Requests the progress from all live nodes and returns the most advanced. `isSure`: all of them responded. */
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
@@ -317,7 +320,7 @@ export class ShardSender {
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
     for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
-      // nodes with a replica are asked even if they seem dead, because this node may not have received their heartbeats yet
+      // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
       try {
         const base = (await request(node, { kind: 'base', shard, before: needed }, baseDeadlineMs)) as Base | null
@@ -331,7 +334,7 @@ export class ShardSender {
   }
 }
 
-/** The first record of the current log that remote write needs: samples of lost logs are read from the storage. */
+/** The first offset of the current log that remote write needs. Samples of lost logs are read from storage instead. */
 function neededBy(sent: Sent | null, begin: number): number {
   return sent === null ? Infinity : Math.max(begin, neededOf(sent))
 }

@@ -1,8 +1,8 @@
-// Stores the records that this node writes while the NATS servers are unavailable on its disk, and sends them in order afterwards. Some are sent twice,
-// because a response was lost or the node has restarted; their shard drops the duplicates. A record is kept until a replica has applied it, because the servers
-// may lose records that they have accepted.
+// Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. A lost response or a restart may send
+// a record twice; shards drop duplicates. A record stays until a replica has applied it, because NATS may lose records that it has
+// accepted.
 //
-//   spool   │ applied │ taken by the servers │ to be sent │
+//   spool   │ applied │ accepted by NATS │ to be sent │
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -18,7 +18,7 @@ export type SpoolDependencies = Readonly<{
   bytesMax: number
   shards: number
   send: Log['append']
-  /** Shows the spooled records of a shard to queries before the servers deliver them. `keep` waits for this. */
+  /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
   show: (shard: number) => Promise<void>
   clock: Clock
   logger: Logger
@@ -26,25 +26,25 @@ export type SpoolDependencies = Readonly<{
 
 const retryMs = 500
 const warnAfterMs = 10_000
-/** How late spooled samples may reach their shard. When the servers are down for longer, samples are lost. */
+/** How late spooled samples may reach their shard. If NATS is down for longer, samples are lost. */
 const lateWindowMs = 7 * 86_400_000
 
 /** One shard's position in the spool. */
 type ShardPosition = {
-  /** The last record that the servers have taken, and the last one that a replica has applied. */
+  /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
   sent: number
   applied: number
   /** Number of records that are being written to the spool, to be sent later. */
   coming: number
-  /** Records from `applied` to `sent`, with the offsets that the servers gave them. */
+  /** The records between `applied` and `sent`, with their offsets in the shared log. */
   taken: { spoolOffset: number; offset: number }[]
-  /** Grows when everything is to be sent once more. */
+  /** Incremented when the shared log is replaced and sending starts over. */
   turn: number
   /** The last record whose writer was notified that it is spooled. */
   newest: Promise<RecordId | null>
 }
 
-/** Never rejects: a record that cannot be read is reported when it is sent. */
+/** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
 async function lastOf(log: Log, shard: number): Promise<RecordId | null> {
   try {
     for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard)))) return { publisher, sequence }
@@ -58,7 +58,7 @@ export class Spool {
   readonly #deps: SpoolDependencies
   readonly #positions: readonly ShardPosition[]
   readonly #sending = new Set<number>()
-  /** Why the servers took no record last. */
+  /** Why the last attempt to send failed. */
   #why = ''
   #hasWarned = false
   #isWatched = false
@@ -83,7 +83,7 @@ export class Spool {
     return this.#positions[shard]!.sent < this.#deps.log.end(shard)
   }
 
-  /** Whether replicas have applied all that was spooled of a shard. */
+  /** Whether replicas have applied all spooled records of a shard. */
   isSettled(shard: number): boolean {
     return this.#positions[shard]!.applied === this.#deps.log.end(shard)
   }
@@ -97,7 +97,7 @@ export class Spool {
     return this.#positions.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
   }
 
-  /** @param taken offset of a record that the servers have taken: it is spooled in case they lose it. */
+  /** Spools a record. @param taken its offset in the shared log if NATS has already accepted it, so that it is only a backup. */
   async keep(
     shard: number,
     record: Uint8Array,
@@ -106,7 +106,7 @@ export class Spool {
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
-    // other nodes continue to write, so the samples of this record will arrive late
+    // Other nodes may keep writing, so these samples must be accepted even if they arrive late.
     markSpooled(record, lateWindowMs)
     const position = this.#positions[shard]!
     const { turn } = position
@@ -126,7 +126,7 @@ export class Spool {
     return outcome
   }
 
-  /** The last acknowledged record of a shard, unless replicas have applied all. */
+  /** The last spooled record that was confirmed to its writer; null if replicas have applied all. */
   async newest(shard: number): Promise<RecordId | null> {
     return this.isSettled(shard) ? null : this.#positions[shard]!.newest
   }
@@ -136,7 +136,7 @@ export class Spool {
     return this.#deps.log.read(shard, Math.max(after, this.#positions[shard]!.applied) + 1)
   }
 
-  /** A replica has applied this record of the shared log, and all before it. */
+  /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly. */
   applied(shard: number, offset: number): void {
     const position = this.#positions[shard]!
     const { taken } = position
@@ -146,7 +146,7 @@ export class Spool {
     this.#deps.log.trim(shard, position.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records')) // prettier-ignore
   }
 
-  /** The servers have lost the log of a shard: records that no replica has applied are sent to the new one. */
+  /** Called when a shard's log has been replaced. Resends all records that no replica has applied. */
   again(shard: number): void {
     const position = this.#positions[shard]!
     position.sent = position.applied
@@ -155,7 +155,7 @@ export class Spool {
     if (this.#waits(shard)) this.#begin(shard)
   }
 
-  /** Warns only when the servers stay down: a lost response, or a change of their leader, needs no message. */
+  /** Warns only if NATS stays down: a lost response or a JetStream leader election needs no message. */
   #warnLater(): void {
     if (this.#isWatched) return
     this.#isWatched = true
@@ -200,7 +200,7 @@ export class Spool {
             await clock.sleep(retryMs)
           }
         }
-        // the log was replaced in the meantime: all stored records are sent again
+        // The log was replaced meanwhile, so start over with the first unapplied record.
         if (position.turn !== turn) break
         position.sent = offset
         position.taken.push({ spoolOffset: offset, offset: taken! })

@@ -1,5 +1,6 @@
-// Creates records for remote write that replace those of a lost log, from the samples in this node's replica of the shard. Each contains the samples of one second,
-// which its offset identifies, so that any node can continue from there. These offsets are before those of the log that has replaced the lost one.
+// Rebuilds records from the samples in the local replica, so that remote write can send what was in a lost log. Each record holds one
+// second of samples, and its offset encodes that second, so any node can resume from it. These offsets lie just below the range of the
+// replacement log.
 import type { LogRecord } from '../../cluster/ports.ts'
 import { offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
@@ -9,20 +10,20 @@ import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { Base } from '../remote-write/announced.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 
-/** The number of offsets at the end of a log's range that represent seconds: no log has enough records to reach them. */
+/** The number of offsets at the end of each log's range that are reserved to encode seconds. Real records never reach them. */
 const seconds = 2 ** 30
-/** 2020. Older samples are in the first second. */
+/** The start of 2020 in Unix seconds. Older samples count as this second. */
 const firstSecond = 1_577_836_800
 /** The time range of a shard's samples that is read at a time. */
 const spanMs = 60_000
-/** Publisher of these records: no node has this number. */
+/** The publisher of rebuilt records. It is based on a node number that no real node has. */
 const writer = 2 ** 20 * publisherEpochs
 
 export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples after a record. */
   since: (offset: number) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
-  /** Which series the refs stood for when the log before `begin` was lost: records that writers have spooled still use these refs. */
+  /** The mapping from series refs to labels when the log before `begin` was lost. Spooled records still use these refs. */
   base: (begin: number) => Base | null
   /** Older samples are dropped, as in a log. */
   ageMsMax: number
@@ -31,7 +32,11 @@ export type StoredRecordsDependencies = Readonly<{
 const secondsBefore = (begin: number): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
-/** The samples from the record `from` of a lost log on, until now. `begin`: of the log that has taken its place. `life`: grows with each call. */
+/**
+ * Yields records with the samples from offset `from` of a lost log on.
+ * @param begin the first offset of the replacement log.
+ * @param life must increase with each call, so that the reader discards the refs of earlier calls.
+ */
 export async function* storedRecords(
   { since, samples, base, ageMsMax }: StoredRecordsDependencies,
   from: number,
@@ -48,7 +53,7 @@ export async function* storedRecords(
   const record = (timeMs: number, offset = offsets + secondOf(timeMs)): LogRecord => ({
     offset,
     publisher,
-    // odd numbers are for repetitions of the record before
+    // Odd sequence numbers are reserved for the spooled duplicate of a record (hive-log.ts).
     sequence: (sequence += 2),
     bytes: builder.encode(timeMs),
   })
@@ -62,13 +67,13 @@ export async function* storedRecords(
   }
   for (const ref of refs.values()) builder.release(ref)
   yield record(toMs, begin - 1)
-  // these records contain the series that the refs of other writers stand for; the reader has passed their offset, and does not send their samples
+  // Announce the refs of the real writers for the new log. The reader is already past this offset, so it sends no samples from these.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }
 }
 
-/** Adds the samples of a series before `endMs`, from the one with that number on. @returns number of the next one. */
+/** Adds a series' samples from index `from` up to the time `endMs`, exclusive. @returns the index of the next sample. */
 function add(
   builder: WriteBatchBuilder,
   refs: Map<string, number>,

@@ -1,5 +1,5 @@
-// Trims the logs of the hive up to the first record that a node with a complete or incomplete replica still needs. Every node reports to the others which records it
-// needs; the leader of a shard trims when it has the reports of all of them.
+// Trims the shard logs in NATS. Every node periodically publishes the first offset that it still needs of each shard. The first in-sync
+// node in the shard's table row trims up to the lowest offset of all in-sync and learning replicas, once each of them has published one.
 import { smallest } from '../../src/base/extremes.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'

@@ -1,5 +1,5 @@
-// Collects the samples of all shards in one window, for the upload to a bucket. Each shard is read from one node with an in-sync replica, which writes its samples in
-// the window to a block.
+// Collects the samples of all shards in one time window, for upload to a bucket. For each shard, one node with an in-sync replica writes
+// the window as blocks, which this node then fetches.
 import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
@@ -14,7 +14,7 @@ export type WindowCollectorDependencies = Readonly<{
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
   peers: Pick<Peers, 'request'>
   fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
-  /** What this node gives itself. */
+  /** Serves this node's own shards without HTTP. */
   own: Pick<PeerResponder, 'window' | 'take'>
   disk: Disk
 }>
@@ -44,7 +44,7 @@ export async function collectWindow(
       files = transfer.files
     } else {
       const transfer = (await peers.request(node, request, deadlineMs)) as FileTransfer | null | undefined
-      // nodes with an older version do not know this request
+      // Older versions do not know this request.
       if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
       try {
         await fetcher.fetchGiven(node, transfer, target)
@@ -58,7 +58,7 @@ export async function collectWindow(
   return found
 }
 
-/** By node: the shards that it gives. Living nodes that give none are asked too, because they may have samples that no shard has yet. */
+/** Assigns each shard to a node. Live nodes without shards are included, so that they can fail the request if they have spooled records. */
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
   const shares = new Map<number, number[]>()

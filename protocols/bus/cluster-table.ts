@@ -1,21 +1,22 @@
-// The table of a hive: the value that all its nodes agree on. It lists the members of the hive, the nodes with replicas of each shard, and the distribution of
-// the work. It is written rarely: when a node joins, leaves or fails, and while shards move.
+// The table of a hive: the one value that all nodes agree on. It lists the members, the replicas of each shard and the assignment of work.
+// It changes rarely: when a node joins, leaves or fails, and while shards move.
 //
-//   rows[shard]   ready: nodes with an in-sync replica, which answer queries        learning: nodes that are creating a replica
-//                 partial: while no node with an in-sync replica is alive, the node that has at least the records that the log still contains
-//   work[slot]    the node that scrapes the targets and evaluates the rule groups whose hash gives this slot; 0 if none does yet
+//   rows[shard].ready      nodes with an in-sync replica; the first live one is the shard leader
+//   rows[shard].learning   nodes that are creating a replica
+//   rows[shard].partial    nodes that serve the records still in the log while all in-sync replicas are down
+//   work[slot]             the node that runs the targets and rule groups that hash to this slot; 0 if unassigned
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
 
 export const tableFormat = 1
-/** Format of a table in which logs have replaced lost ones. */
+/** The format that is written once any shard's log has been lost and replaced. */
 const tableFormatOfLogs = 2
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
 export type ClusterNode = Readonly<{
-  /** From 1 on; a node's number never changes. */
+  /** Numbers start at 1 and never change. */
   number: number
   name: string
   /** Replicas of a shard are placed in different zones if there are several; '' for none. */
@@ -27,14 +28,15 @@ export type ClusterNode = Readonly<{
   state: NodeState
 }>
 /**
- * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0: from the beginning) to `toMs`.
+ * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0: from the beginning)
+ * to `toMs`.
  */
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
-/** Nodes that may have samples from before `toMs` which the replica that a log began with lacks. A node is listed until it has written them to the log. */
+/** Nodes that may hold samples from before `toMs` that a new log lacks. A node is listed until it has appended them to that log. */
 export type OwedSamples = Readonly<{ nodes: readonly number[]; toMs: number }>
-/** Nodes whose replicas began a log after the record `base`, and were down when it was continued from a replica with fewer records. */
+/** Nodes that started a new log after offset `base`, but were down when that log was continued from a shorter replica. */
 export type DivergedReplicas = Readonly<{ nodes: readonly number[]; base: number }>
-/** A log that has replaced a lost one: it begins at offset `first`, and continues a replica whose last record had the offset `base` in the log before. */
+/** A log that replaces a lost one. It starts at offset `first`, and continues from offset `base` of the previous log. */
 export type LaterLog = Readonly<{
   first: number
   base: number
@@ -56,15 +58,15 @@ export type ClusterTable = Readonly<{
   /** Raised only when all nodes can read the new one. */
   format: number
   /**
-   * Increases by one with each change. A node never returns to an older table, even if the servers have lost theirs. If a stored table replaces a lost one, its
-   * revision is increased by a large number, so that it is newer than all changes that others may still make to the old table.
+   * Increases with each change. A node never goes back to an older table, even if NATS has lost it. A table that is restored after such a
+   * loss skips many revisions, so that it wins over any changes that other nodes may still make to the old one.
    */
   revision: number
-  /** Tells this hive from others on the same servers. */
+  /** Distinguishes this hive from others on the same NATS servers. */
   hive: string
-  /** Secret by which nodes know each other's HTTP requests. */
+  /** Authenticates HTTP requests between nodes. */
   secret: string
-  /** Wanted replicas of a shard. */
+  /** The replication factor: how many replicas each shard should have. */
   copies: number
   nodes: readonly ClusterNode[]
   rows: readonly TableRow[]
@@ -113,7 +115,7 @@ export function encodeTable(value: ClusterTable): Uint8Array {
   return utf8Bytes(JSON.stringify(hasLaterLogs ? { ...value, format: tableFormatOfLogs } : value))
 }
 
-/** Throws DECODE if the bytes are not a table, and STORAGE_NEWER if a newer version wrote it, independent of its fields. */
+/** Throws DECODE if the bytes are not a table, and STORAGE_NEWER if the table's format is too new for this version. */
 export function decodeTable(bytes: Uint8Array): ClusterTable {
   try {
     const json: unknown = JSON.parse(utf8Text(bytes))
@@ -140,7 +142,7 @@ function refuseNewer(json: unknown): void {
 /** The distance between the first offsets of a shard's successive logs, so that an offset identifies its log. */
 export const offsetsPerLog = 2 ** 32
 
-/** First offset of a log that replaces another one. @param chance random, from 0 to 1: two nodes that both begin a log choose different offsets. */
+/** Picks the first offset of a replacement log. @param chance random in [0, 1), so that two nodes never start the same log. */
 export function nextLog(offset: number, chance: number): number {
   return (Math.floor(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
 }

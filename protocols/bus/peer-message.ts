@@ -1,9 +1,10 @@
-// Requests between the nodes of a hive over HTTP, for data that is large or needed while NATS is down: parts of queries, and files of shards that
-// are copied. Requests and responses are msgpack, columns in binary.
+// The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS is down, such as
+// parts of queries and the files of replicas. Requests and responses are msgpack, with columns in binary. Nodes of different versions work
+// together, so the names of kinds and fields must not change.
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 
-/** Below the route prefix of every node. */
+/** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
 export const peerSecretHeader = 'x-promhive-secret'
 
@@ -12,74 +13,74 @@ export const peerSecretHeader = 'x-promhive-secret'
  * node's view; `early` carries hinted records; `copy` starts a transfer of files, and the field `copy` is the id of that transfer.
  */
 export type PeerRequest =
-  /** An operation of storage workers, about the series of some shards. */
+  /** Runs a storage operation, such as part of a query, on some shards. */
   | Readonly<{
       kind: 'ask'
       operation: string
       question: unknown
       shards: readonly number[]
-      /** Offsets that the shards must have applied, in their order. */
+      /** For each of `shards`, the offset that the replica must have applied before it responds. */
       offsets: readonly number[]
-      /** The node must first request the ends of the logs, because it may lack records that were acknowledged to other writers. */
+      /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
       isLookedUp: boolean
-      /** No other node is left that could answer, so this one may take longer. */
+      /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
       isPatient: boolean
-      /** A partial replica may answer, because no node with an in-sync one does. */
+      /** A partial replica may respond, because no in-sync replica does. */
       isPartial?: boolean
     }>
   | HintRequest
-  /** An administrator's order to the whole hive, of which each node does its part. */
+  /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
-  /** Makes a snapshot of a shard's files that does not change while it is fetched. */
+  /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */
   | Readonly<{ kind: 'copy'; shard: number }>
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
   | Readonly<{ kind: 'release'; copy: string }>
-  /** Orders a node to fetch blocks that another one had when it joined. */
+  /** Makes a node fetch the blocks that node `from` had before it joined the hive. */
   | Readonly<{ kind: 'bring'; from: number; files: readonly CopiedFile[] }>
-  /** Requests the series that the refs of a shard stood for at some offset before `before`, so that remote write can continue from there. */
+  /** Requests the mapping from series refs to labels at an offset below `before`, so that remote write can resume there. */
   | Readonly<{ kind: 'base'; shard: number; before: number }>
-  /** Requests the progress of remote write in a shard as the node knows it, because the servers have lost it. */
+  /** Requests the node's last known remote-write progress for a shard, after NATS has lost it. */
   | Readonly<{ kind: 'sent'; shard: number }>
-  /** Asks whether a node can be reached. It answers how many milliseconds ago it started: requests from before that are lost. */
+  /** Checks that a node is reachable. The response is its uptime in milliseconds, which reveals a restart. */
   | Readonly<{ kind: 'ping' }>
-  /** Requests the ends of some shards' logs, and the table if it is newer than `revision`, because the servers may not answer the requesting node. */
+  /** Requests the node's `PeerView` of some shards. It replaces information from NATS when that is unavailable or lost. */
   | Readonly<{ kind: 'look'; shards: readonly number[]; revision: number }>
 
-/** The state of the hive as a node knows it. */
+/** The state of the hive as one node sees it. Lists follow the order of the requested shards. Older versions omit optional fields. */
 export type PeerView = Readonly<{
   /** Whether the node is partitioned from the NATS servers. */
   isCutOff: boolean
-  /** By shard of the request: last offset that some query may have seen already. */
+  /** The highest offset that a query may already have seen. */
   ends: readonly number[]
-  /** For each shard: the last record of the node's own replica, and the first offset of its log; null if it has no replica. Missing in responses of older versions. */
+  /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */
   places?: readonly (Readonly<{ log: number; offset: number }> | null)[]
-  /** By shard: the last record of this node that a replica is known to have applied; 0: none. */
+  /** The last offset that the node wrote, that a replica has applied and that the node cannot resend; 0 if none. */
   applied?: readonly number[]
-  /** For each shard: whether the servers have just confirmed the end of its log. Missing in responses of older versions. */
+  /** Whether NATS has just confirmed the end of the log. */
   isSure?: readonly boolean[]
-  /** For each shard: whether the servers have lost its log, and this node finds out where it continues. Missing in responses of older versions. */
+  /** Whether NATS has lost the log, and the node has yet to determine where its replica continues. */
   isLost?: readonly boolean[]
-  /** For each shard: whether the node has crashed and not reached the servers since, so that it may not know of its last records. Missing in responses of older versions. */
+  /** Whether the node has crashed and not reached NATS since, so that it may not know its own last records. */
   isForgotten?: readonly boolean[]
-  /** For each shard: the wall time until which the node's replica has all records; 0 if unknown. Missing in responses of older versions. */
+  /** The wall time up to which the replica has all records; 0 if unknown. */
   completeMs?: readonly number[]
-  /** The newest record that the node spools for each shard, where replicas have yet to apply it. Missing in responses of older versions. */
+  /** The newest spooled record of each shard that has unapplied ones. Other shards have no entry. */
   kept?: readonly SpooledId[]
-  /** When the servers last answered this node, which older versions take for `completeMs`. */
+  /** When NATS last responded to the node. Older versions use this instead of `completeMs`. */
   heardMs?: number
-  /** The members with which the node has contact, if its servers have no table of the hive. */
+  /** The members that the node is in contact with. Set only if its NATS servers lack the hive's table. */
   here?: readonly number[]
   /** The newest table that the node knows; null if it is not newer than the requesting node's. */
   table: Uint8Array | null
 }>
 
-/** Names a record that its writer spools while the log is down. */
+/** Identifies a record that its writer has spooled to disk while the log is unavailable. */
 export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: number }>
 
 /**
- * Has spooled records shown to queries. A replica takes none if it lacks one of the records that `after` names; the response lists these shards.
- * Older versions send no `after`, and answer null.
+ * Passes spooled records to replicas as hints, so that queries see them before they reach the log. A replica rejects the hints if it lacks
+ * a record listed in `after`; the response lists those shards. Older versions send no `after` and respond with null.
  */
 export type HintRequest = Readonly<{
   kind: 'early'
@@ -87,16 +88,19 @@ export type HintRequest = Readonly<{
   after?: readonly SpooledId[]
 }>
 
-/** For the bucket: has all samples of some shards in [startMs, endMs) written as blocks, which are then fetched like the files of a replica. */
+/** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly number[]; startMs: number; endMs: number }>
 
 export type AdminOrder = Readonly<{ kind: 'cleanTombstones' }> | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
 
 export type CopiedFile = Readonly<{ name: string; bytes: number }>
-/** `until`: offset of the last record that the giving node has; some records may be missing in the files, and are read from the log. Older versions do not say. */
+/**
+ * Files offered for download. `copy` is the transfer's id. `until` is the source replica's last offset: records that the files lack up to
+ * there must come from the log. Older versions omit it.
+ */
 export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: number }>
 
-/** The Maps anywhere in a type. msgpack has one form for Maps and objects, so a Map would be decoded as an object. */
+/** Finds the Maps anywhere in a type. Messages must have none, because msgpack would decode them as plain objects. */
 export type MapsIn<T> =
   T extends ReadonlyMap<unknown, unknown>
     ? T
