@@ -1,18 +1,18 @@
-// The Bus of one process. Messages are delivered in the order they were sent, never within the call that sends them; bodies are handed over as they
-// are, without a copy.
+// Implements the Bus within one process, as a queue that is drained asynchronously. Messages are delivered in the order they were sent,
+// never during the call that sends them, and their bodies are not copied.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
 import { requestMany, requestOne, claims, noReply, type ReplyTarget } from './replies.ts'
 import { Subjects, type Listener } from './subjects.ts'
 
-/** Messages delivered in one go before the thread may do something else. */
+/** After this many deliveries, the bus yields to the event loop. */
 const deliveriesPerTurn = 2048
 
 type Handler = (message: BusMessage, reply: ReplyTarget) => void
 type Delivery = { subject: string; message: BusMessage; target: ReplyTarget }
 
-/** @param onHandlerError handles errors of handlers whose result is not awaited; default: they are uncaught errors. */
+/** @param onHandlerError gets the errors of handlers for which no requester waits. By default they become uncaught errors. */
 export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subject: string) => void = uncaught): Bus {
   const subjects = new Subjects<Handler>()
   let queue: Delivery[] = []
@@ -47,7 +47,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
     for (const group of queues) receivers.push(group.members[group.turn++ % group.members.length]!)
     if (receivers.length === 0)
       return target.fail(new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: nobody listens`, { subject }))
-    // Buffers can be given away to one receiver only.
+    // A buffer can only be transferred to one receiver.
     const given = receivers.length === 1 || message.transfer === undefined ? message : { body: message.body }
     const replies = target === noReply ? null : claims(target, receivers.length)
     receivers.forEach((receiver, i) => {

@@ -1,4 +1,5 @@
-// The bytes of the write-ahead log. All numbers little-endian; a 64-bit number is a safe integer ≥ 0 in two halves, low first.
+// Encodes and decodes the files of the write-ahead log (log.ts). All numbers are little-endian; a 64-bit number is a safe integer ≥ 0,
+// stored as two halves with the low one first.
 //
 // Segment file NNNNNNNN.log, at most limits.walSegmentBytes:
 //   magic 'PHLG' <4b> | version 2 <4b> | segment number <8b> | CRC-32C of the 16 bytes before <4b> | zeros <4b> | records …
@@ -22,7 +23,8 @@
 //
 // The header has its own checksum, so that damage in a body only affects this record, and the next ones are still found.
 // A batch is written only when the previous one is on disk, so a record of a later batch proves that all earlier batches were synced.
-// Therefore, invalid bytes before a later batch are damage, and invalid bytes within the last batch are an incomplete write that was never acknowledged.
+// Therefore, invalid bytes before a later batch are damage, while invalid bytes within the last batch are an incomplete write that was
+// never acknowledged.
 //
 // The first record of a segment is a table (shard 0xFFFFFFFF) with the state of the log, per shard, at the start of the segment.
 //   shards u32 | zeros u32 | per shard: shard u32 | zeros u32 | first offset u64 | last offset u64

@@ -1,5 +1,5 @@
-// Opens the write-ahead log: finds the segments, indexes their records, and distinguishes an incomplete last write from damage (see log-format.ts). `openLog`, for writing,
-// removes the incomplete write; `viewLog`, for reading only, skips it.
+// Opens the write-ahead log: finds the segments, indexes their records, and tells an incomplete last write from damage (see log-format.ts).
+// `openLog`, for writing, removes the incomplete write; `viewLog`, for reading only, skips it.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Disk, DiskFile } from '../../src/ports/disk.ts'
@@ -27,15 +27,15 @@ export type OpenedLog = {
   shards: Map<number, ShardIndex>
   /** Number of the last commit. */
   batch: number
-  /** Damaged places found, for a log line. Reads of the records concerned fail. */
+  /** Descriptions of the damage found, for logging. Reading the affected records fails. */
   damage: string[]
-  /** Bytes of a torn write at the end of the last segment: its `size` is without them. */
+  /** Bytes of an incomplete write at the end of the last segment. The segment's `size` excludes them. */
   tornBytes: number
 }
 
 /**
- * Opens the log for writing, and removes incomplete files and writes of a crash.
- * @param pause awaited from time to time.
+ * Opens the log for writing, and removes the incomplete files and writes that a crash has left.
+ * @param pause is awaited regularly, so that other work can run.
  */
 export async function openLog(
   disk: Disk,
@@ -57,7 +57,7 @@ export async function openLog(
   return opened
 }
 
-/** Opens the log for reading only: nothing in the directory changes, and another process may be writing to it. The caller closes the segments' files. */
+/** Opens the log without changing anything, so another process may be writing to it. The caller closes the segments' files. */
 export async function viewLog(disk: Disk, directory: string, pause: () => Promise<void>): Promise<OpenedLog> {
   const numbers = segmentNumbers(disk, directory)
   await takeUnfinished(disk, directory, numbers, pause)
@@ -104,8 +104,8 @@ async function indexSegments(
 }
 
 /**
- * A crash while a segment was begun leaves a last file without a table. If this file has no record either, it is left out: nothing in it was acknowledged.
- * Takes the numbers of such files off the end of `numbers` and returns them, newest first.
+ * Removes unfinished segments from the end of `numbers`, and returns them, newest first. A crash while a segment is being created leaves a
+ * file with neither a table nor a record, in which nothing was acknowledged.
  */
 async function takeUnfinished(disk: Disk, directory: string, numbers: number[], pause: () => Promise<void>): Promise<number[]> {
   const unfinished: number[] = []
@@ -183,7 +183,7 @@ async function indexSegment(opened: OpenedLog, segment: Segment, last: boolean, 
   }
   const cut = found[torn]
   if (cut === undefined) return
-  // The records that are cut had batch numbers. Those are not used again, so that the bytes can never pass for a later batch.
+  // The batch numbers of the removed records are not reused, so that leftover bytes can never be mistaken for a later batch.
   for (const item of found.slice(torn)) if ('head' in item) opened.batch = Math.max(opened.batch, item.head.batch)
   const size = 'hole' in cut ? cut.hole : cut.head.position
   opened.tornBytes = segment.size - size
@@ -204,8 +204,8 @@ function checkLastBatch(file: DiskFile, found: readonly Found[]): void {
 }
 
 /**
- * Index of the first record or gap that belongs to an incomplete last batch; found.length if there is none.
- * An invalid place is part of an incomplete write if no header of a later batch follows.
+ * The index of the first invalid record or gap in an incomplete last batch; found.length if there is none. Invalid bytes belong to an
+ * incomplete write only if no header of a later batch follows them.
  */
 function tornFrom(found: readonly Found[]): number {
   let torn = found.length

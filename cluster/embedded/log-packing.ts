@@ -1,5 +1,5 @@
-// Compression of records in the log, in addition to the compact format of write-batch.ts. Names of new series shrink to a quarter at little cost, so records with many of them
-// are always compressed. All others are compressed as configured by Prometheus' flags: with Snappy or Zstandard.
+// Compresses records for the write-ahead log with Snappy or Zstandard, as Prometheus' flags configure. Even if compression is off, records
+// with many names of new series are compressed, because these shrink to a quarter at little cost.
 // tidy: node: Zstandard is a computation of Node's
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { announcementBytesOf } from '../../protocols/bus/write-batch.ts'
@@ -12,7 +12,7 @@ export type LogCompression = 'none' | 'snappy' | 'zstd'
 
 export type PackedRecord = Readonly<{ kind: number; body: Uint8Array }>
 
-/** With fewer bytes of names, the time for a compression is not worth the bytes that it saves. */
+/** With fewer bytes of series names than this, compression is not worth its time. */
 const nameBytesMin = 4096
 const fastest = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
@@ -30,7 +30,7 @@ export function packRecord(record: Uint8Array, compression: LogCompression): Pac
   return { kind: kindRecord, body: record }
 }
 
-/** Returns the record, or a text with the problem of its body. */
+/** Returns the decompressed record, or a description of what is wrong with its body. */
 export function unpackRecord(kind: number, body: Uint8Array): Uint8Array | string {
   try {
     if (kind === kindRecord) return body

@@ -1,4 +1,5 @@
-// Reading records back: some neighbouring records of one shard with one read of the disk, every checksum verified.
+// Reads records back from the write-ahead log. Neighbouring records of a shard are fetched with one disk read, and every checksum is
+// verified.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
@@ -8,7 +9,7 @@ import { unpackRecord } from './log-packing.ts'
 
 /** Largest size of one read, unless a single record is larger. */
 const spanBytesMax = 512 << 10
-/** Reading a gap of this size, too, is cheaper than another read. */
+/** Reading across a gap of this size is cheaper than a separate read. */
 const gapBytesMax = 4 << 10
 
 export class LogReader {
@@ -18,7 +19,7 @@ export class LogReader {
   }
 
   /**
-   * At least one record from `from` on (≤ `to`, the last durable offset), and following ones that are close enough. Uncompressed records share one new buffer.
+   * Reads the record at `from`, and the following ones up to `to` that are near it in the file. Uncompressed records share one new buffer.
    * A damaged record ends the span; if it is the first one, it is returned as the failure.
    */
   span(shard: number, from: number, to: number): { records: LogRecord[] } | { failure: LogReadFailure } {

@@ -1,10 +1,11 @@
-// Reads a segment from start to end when the log is opened.
+// Scans the record headers of a segment when the write-ahead log is opened. After invalid bytes, it searches for the next valid header, so
+// that damage does not hide the records behind it.
 import type { DiskFile } from '../../src/ports/disk.ts'
 import { decodeRecordHead, recordBytes, recordHeadBytes, recordMagic, segmentHeadBytes, viewOf, type RecordHead } from './log-format.ts'
 
 const windowBytesMin = 4 << 10
 const windowBytesMax = 1 << 20
-/** Reading a body of this size is cheaper than another read. */
+/** Reading across a body of this size is cheaper than a separate read. */
 const skippedBytesMax = 64 << 10
 
 export type ScanEvents = Readonly<{
@@ -55,7 +56,7 @@ class Window {
   constructor(file: DiskFile, end: number) {
     this.#file = file
     this.#end = end
-    // The buffer is as small as the segment, because a log may have hundreds of short segments
+    // The buffer is no larger than the segment, because a log may have hundreds of short segments.
     this.#bytes = new Uint8Array(Math.min(windowBytesMax, end))
     this.#view = viewOf(this.#bytes)
   }

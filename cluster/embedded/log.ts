@@ -1,4 +1,5 @@
-// The write-ahead log of one machine over the Disk port: one log for all shards, records tagged by shard (bytes: log-format.ts).
+// The write-ahead log of a single machine. All shards share one sequence of segment files (log-format.ts), in which each record is tagged
+// with its shard. Appends are committed in batches, so that many of them share one sync:
 //
 //   append ─▶ queue ─▶ batch ─▶ writeSynced ─▶ index ─▶ append resolves, followers get the same bytes
 //               ▲        │                         records that arrive in the meantime form the next batch
@@ -32,7 +33,7 @@ import { LogReader } from './log-read.ts'
 
 export type EmbeddedLogOptions = Readonly<{
   disk: Disk
-  /** Created where missing. No other process may write to it: the composition root holds a lock. */
+  /** Created if it is missing. No other process may write to it; the caller ensures this with a lock. */
   directory: string
   segmentBytes?: number
   /** How records are compressed. Default: only those with the names of many series. */
@@ -42,7 +43,7 @@ export type EmbeddedLogOptions = Readonly<{
   /** Called after every commit with its duration and its number of records. `nowMs` must be given, too. */
   onCommit?: (durationMs: number, records: number) => void
   nowMs?: () => number
-  /** Lets other work of the thread run while much is read: a turn of the event loop. Default: none. */
+  /** Yields to the event loop during long reads, so that other work can run. Default: does not yield. */
   pause?: () => Promise<void>
 }>
 
@@ -50,7 +51,7 @@ export type EmbeddedLogOptions = Readonly<{
 export interface LogFiles {
   /** Damage that was found when the log was opened; usually empty. */
   readonly damage: readonly string[]
-  /** Bytes of a torn write that were cut when the log was opened. */
+  /** Bytes of an incomplete write that were removed when the log was opened. */
   readonly tornBytes: number
   /** Bytes on disk, and numbers of the first and the last segment. */
   size(): { bytes: number; firstSegment: number; lastSegment: number }
@@ -64,7 +65,10 @@ export interface EmbeddedLog extends Log, LogFiles {}
 /** Limits of one commit; the record that crosses a limit still belongs to it. */
 const batchBytesMax = 8 << 20
 const batchRecordsMax = 4096
-/** The limit for waiting bytes, beyond which records are rejected. Publishers have one append per shard at a time, so only a bug or a hanging disk can reach it. */
+/**
+ * Appends are rejected while more bytes than this are queued. A publisher has only one append per shard in flight, so only a bug or a
+ * hanging disk can reach the limit.
+ */
 const queuedBytesMax = 256 << 20
 /** Records up to this size are copied into one buffer with their headers; larger ones are written without copying. */
 const copiedBytesMax = 8 << 10
@@ -111,7 +115,7 @@ class DiskLog implements EmbeddedLog {
   #committing: Promise<void> | null = null
   /** Segments are removed one after the other. */
   #trimming: Promise<void> = Promise.resolve()
-  /** Set when a failed batch could not be cut off: nothing is written before that has worked. */
+  /** Set while the bytes of a failed batch are still in the file. Nothing is written until they have been truncated. */
   #unrepaired = false
   #closed = false
   #staging = new Uint8Array(256 << 10)
@@ -170,7 +174,7 @@ class DiskLog implements EmbeddedLog {
     return () => void followers.delete(follower)
   }
 
-  /** Reads from the disk until the follower is level with the log, then leaves it to the commits. */
+  /** Feeds a follower from the disk until it has caught up. From then on, `#publish` passes it each new record. */
   async #catchUp(shard: number, follower: Follower, followers: Set<Follower>): Promise<void> {
     await Promise.resolve()
     while (followers.has(follower) && !this.#closed) {
@@ -220,7 +224,8 @@ class DiskLog implements EmbeddedLog {
       this.#segments.shift()
       segment.file.close()
       for (const [id, last] of segment.lastWithin) this.#shards.get(id)!.drop(segment, last + 1)
-      // Segments are removed one by one, the oldest first, so that a crash never leaves a gap. If a removed one reappears after a crash, the next trim removes it again.
+      // Syncing after each removal, oldest first, ensures that a crash never leaves a gap. A segment that reappears after a crash is
+      // removed again by the next trim.
       await disk.syncNames(directory)
     }
   }
@@ -259,7 +264,7 @@ class DiskLog implements EmbeddedLog {
     this.#committing = null
   }
 
-  /** Returns null if the batch is durable and has been answered; else the reason why no part of it is. */
+  /** Writes a batch. Returns null if it is durable and its appends have been resolved, or else the outcome for all of them. */
   async #commit(batch: readonly Waiting[]): Promise<AppendOutcome | null> {
     try {
       if (this.#unrepaired) await this.#repair()
@@ -297,7 +302,10 @@ class DiskLog implements EmbeddedLog {
     this.#unrepaired = false
   }
 
-  /** Begins a new segment. Its head, its table and its name are durable before the first record goes in. A slow disk delays nothing but the log. */
+  /**
+   * Creates a new segment. Its header, table and directory entry are synced before the first record is written, asynchronously, so that a
+   * slow disk delays only the log.
+   */
   async #begin(): Promise<Segment> {
     const { disk, directory } = this.#options
     const number = (this.#segments.at(-1)?.number ?? 0) + 1
@@ -417,7 +425,7 @@ class DiskLog implements EmbeddedLog {
         try {
           follower.handler(record)
         } catch (thrown) {
-          // A follower's bug must not stop the log: it ends that follower, and shows as the uncaught error it is.
+          // A bug in a handler must not stop the log. It ends only that follower, and is rethrown as an uncaught error.
           followers.delete(follower)
           queueMicrotask(() => {
             throw thrown

@@ -1,15 +1,16 @@
-// Both ends of a response: the BusReply that a responder gets, and the responses that the asker reads.
+// The request/response machinery that the embedded and the NATS bus share. Responders write to a ReplyTarget, and the requester reads from
+// it, with a deadline, flow control and cancellation.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { BusMessage, BusReply } from '../ports.ts'
 
-/** A BusReply that notifies when the other side stops. */
+/** A BusReply that also reports when the requester stops waiting. */
 export interface ReplyTarget extends BusReply {
-  /** Calls back once, when the other side goes or has already gone. */
+  /** Calls back once no more responses are wanted, immediately if that is already so. */
   onUnwanted(notify: () => void): void
 }
 
-/** Answers a reader has not taken yet before `room` makes responders wait, and before a stream that does not wait is failed. */
+/** With this many unread responses, `room` makes the responder wait. A stream that does not wait fails at `aheadMessagesMax`. */
 export const windowMessages = 32
 const aheadMessagesMax = 16_384
 
@@ -23,7 +24,7 @@ export const noReply: ReplyTarget = {
   onUnwanted: (notify) => notify(),
 }
 
-/** Creates one reply for each of several responders: the first response determines the responder, and the others are stopped. */
+/** Creates a reply for each of several responders to one request. The first that responds wins, and the others are cancelled. */
 export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   if (responders === 1) return [target]
   let owner: ReplyTarget | null = null
@@ -144,7 +145,7 @@ class Replies implements ReplyTarget {
   }
 }
 
-/** Makes a bus's `request`, as `requestMany` makes its `stream`. @param request brings the request to its responders. */
+/** Implements `Bus.request`, as `requestMany` implements `Bus.stream`. @param request sends the request to its responders. */
 export async function requestOne(
   clock: Clock,
   subject: string,

@@ -1,4 +1,5 @@
-// Finds who listens to a subject. Patterns are dot-separated words, in which `*` stands for one word and a final `>` for one or more.
+// Matches subjects to the subscriptions of the embedded bus, and caches the results. As in NATS, patterns are dot-separated words, in which
+// `*` stands for one word and a final `>` for one or more.
 import { assert } from '../../src/base/assert.ts'
 
 export type Listener<H> = {
@@ -13,13 +14,13 @@ export type Listener<H> = {
 export type Audience<H> = { readonly plain: readonly Listener<H>[]; readonly queues: readonly QueueGroup<H>[] }
 export type QueueGroup<H> = { readonly members: readonly Listener<H>[]; turn: number }
 
-/** Number of look-ups that are remembered until listeners change. */
+/** The maximum number of cached subjects. The cache is also cleared whenever listeners change. */
 const rememberedMax = 4096
 
 export class Subjects<H> {
   readonly #listeners = new Set<Listener<H>>()
   readonly #remembered = new Map<string, Audience<H>>()
-  /** Turns of queue groups outlive the memory of look-ups, so that changes do not favour the first member. */
+  /** Varies where a queue group's round robin starts, so that clearing the cache does not favour the first member. */
   #turns = 0
 
   add(pattern: string, handler: H, queue: string | null): Listener<H> {
@@ -63,7 +64,7 @@ export class Subjects<H> {
   }
 }
 
-/** The words of a subject that can be sent to: none is empty or a wildcard. */
+/** Splits a subject into its words, and asserts that a message can be sent to it: no word is empty or a wildcard. */
 export function checkSubject(subject: string): string[] {
   const words = subject.split('.')
   assert(
