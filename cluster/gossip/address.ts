@@ -1,4 +1,4 @@
-// The address that a peer listens on, and the one that it advertises to others.
+// Parses the addresses of Alertmanager peers, and chooses the one that this peer advertises to the others.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'

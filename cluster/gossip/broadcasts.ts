@@ -1,8 +1,8 @@
-// Messages on their way to all members. Each is sent several times, because packets may get lost, and newer ones go first. A message about a
-// member replaces an earlier one about the same member.
+// The queue of messages to be gossiped. Each is sent in several rounds, because packets may get lost, and those sent least often go first.
+// A message about a member replaces an earlier one about the same member.
 type Item = { about: string; bytes: Uint8Array; sent: number }
 
-/** Times a message goes out. */
+/** The number of rounds in which each message is sent. */
 const rounds = 3
 
 export class Broadcasts {
@@ -14,7 +14,7 @@ export class Broadcasts {
     return this.#tiers.reduce((sum, tier) => sum + tier.length, 0)
   }
 
-  /** @param about a member, or '' */
+  /** @param about the name of the member that the message is about; '' for a message that replaces no other. */
   add(about: string, bytes: Uint8Array): void {
     const item = { about, bytes, sent: 0 }
     if (about !== '') this.#latest.set(about, item)

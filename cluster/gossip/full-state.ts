@@ -1,12 +1,12 @@
-// Encodes all states in one message. If it would be larger than peers accept, the message contains only a part, which begins at a different position each time, so
-// that peers have everything after several exchanges.
+// Encodes all shared states (silences and the notification log) in one message, for a full exchange with a peer. If that would be larger
+// than peers accept, only a part of each is sent. The part starts at a random entry, so repeated exchanges cover everything.
 import { encodeFullState, type StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { Rng } from '../../src/base/rng.ts'
 
 export function fittingState(parts: readonly StatePart[], bytesMax: number, rng: Rng): Uint8Array {
   const bytes = parts.reduce((sum, { data }) => sum + data.length, 0)
-  // keys and lengths take a few bytes
+  // This leaves room for each part's key and length fields.
   const free = bytesMax - 64 * parts.length
   if (bytes <= free) return encodeFullState(parts)
   return encodeFullState(parts.map(({ key, data }) => ({ key, data: someOf(data, Math.floor((free * data.length) / bytes), rng) })))

@@ -1,5 +1,6 @@
-// A member of a memberlist cluster: passes received messages to the parts that handle them, spreads changes, and regularly exchanges all data with one other
-// member, which compensates for lost messages.
+// Implements one member of a cluster that speaks HashiCorp's memberlist protocol, as Alertmanager does. It dispatches incoming messages,
+// and gossips changes to a few random members. To make up for lost messages, it regularly exchanges its full state with one other member (a
+// push-pull).
 import {
   compoundOverhead, decodeMessage, decodePacket, encodeMessage, encodePacket, type Message, type NodeAddress, type PingMessage,
 } from '../../protocols/memberlist/messages.ts' // prettier-ignore
@@ -20,7 +21,7 @@ export interface Payload {
   /** All data, for a push-pull. */
   encode(): Uint8Array
   merge(state: Uint8Array): void
-  /** A change that another member spreads. */
+  /** Applies a change that another member has sent. */
   message(data: Uint8Array): void
 }
 
@@ -35,11 +36,11 @@ export type GossipDependencies = Readonly<{
     Readonly<{ heardAlive: (name: string) => void; answered: (name: string, seconds: number) => void }>
 }>
 
-/** Bytes of a packet: what stock peers take, less label and checksum. */
+/** The largest packet that Prometheus' Alertmanager accepts. The label and checksum must fit into it, too. */
 const packetBytes = 1400
-/** The limit for packets per member after many simultaneous changes: Prometheus' Alertmanagers queue at most 1,024 messages. */
+/** The maximum number of packets per member and round, because Prometheus' Alertmanager queues at most 1,024 messages. */
 const packetsMax = 16
-/** Members that a message goes to in each round. */
+/** Each round of gossip goes to this many random members, or to more if many peers are configured. */
 const fanOutMin = 3
 const streamsMax = 128
 
@@ -80,7 +81,7 @@ export class Gossip {
     this.#scheduleExchange(rng.next() * options.pushPullIntervalMs)
   }
 
-  /** @param open gives the wire, and the address it is reached at */
+  /** @param open starts listening, and returns the transport and the address to advertise. */
   static async open(
     deps: Omit<GossipDependencies, 'self'> & Readonly<{ name: string }>,
     open: (events: WireEvents) => Promise<Readonly<{ wire: Wire; advertised: NodeAddress }>>,
@@ -207,7 +208,7 @@ export class Gossip {
     this.#merge(response)
   }
 
-  /** Whether the member at an address has this name. @throws PromhiveError if no member answers */
+  /** Pings an address over a stream; returns whether the member there has the ping's name. @throws PromhiveError if nothing responds */
   async request(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
@@ -283,7 +284,7 @@ export class Gossip {
   }
 }
 
-/** Reads on to the end of a stream whose message is known. */
+/** Discards the rest of a stream, until the other side closes it. */
 async function drain(stream: Stream): Promise<void> {
   while ((await stream.read()) !== null);
 }

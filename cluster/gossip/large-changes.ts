@@ -1,4 +1,5 @@
-// Sends changes that are too large for a packet to every member over a stream. Changes that occur while others are being sent are sent together afterwards.
+// Sends changes that are too large for a gossip packet directly to every member, over a stream. Changes that arrive during a send are
+// batched into the next one.
 import { encodePart } from '../../protocols/alertmanager/cluster.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -6,7 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Gossip } from './gossip.ts'
 import type { GossipMetrics } from './metrics.ts'
 
-/** Bytes that may wait. Changes beyond that reach the others by the next exchange of all data. */
+/** Changes beyond this many queued bytes are dropped. They reach the others with a later exchange of the full state. */
 const waitingBytesMax = 16 << 20
 const messageBytesMax = 1 << 20
 

@@ -1,5 +1,5 @@
-// The members of the cluster as this one knows them, according to memberlist's rules. A message about a member is valid if its incarnation number is not lower than
-// the known one; a member that receives a wrong message about itself corrects it with a higher number.
+// Tracks the state of every member of the gossip cluster, by memberlist's rules. Messages about a member carry its incarnation number, and
+// are ignored if that is outdated. A member that hears it is suspected or dead refutes this by announcing a higher number.
 //
 //   alive ──suspected──▶ suspect ──not refuted in time──▶ dead ──30 s──▶ forgotten
 //     ▲  ◀──newer incarnation──┘ ◀────newer incarnation────┘        left: announced by the member itself
@@ -24,9 +24,9 @@ export interface MemberEvents {
   gone(member: MemberNode): void
   /** A member that was gone for long is removed from the list. */
   forgotten(name: string): void
-  /** Two live members say they have the same name. */
+  /** Two live members claim the same name. */
   conflict(name: string, known: NodeAddress, other: NodeAddress): void
-  /** Others took this member for suspect or dead: something may be wrong with it. */
+  /** This member had to refute a message about itself, which suggests that it is unhealthy. */
   refuted(): void
 }
 
@@ -45,7 +45,7 @@ type Suspicion = { timer: Timer; startMs: number; from: Set<string>; wanted: num
 
 /** How long a dead member is remembered, and still receives the message that it is dead. */
 const deadMs = 30_000
-/** There is a limit because everyone who can reach the port can announce members. */
+/** The list is bounded because anyone who can reach the port can announce members. */
 const membersMax = 10_000
 const suspicionMult = 4
 const suspicionMaxMult = 6
@@ -77,7 +77,7 @@ export class Members {
     this.#entries.set(self.name, entry)
   }
 
-  /** Members that are not known to be gone, including this one, by name. */
+  /** The alive and suspected members, including this one, sorted by name. */
   live(): MemberNode[] {
     return Array.from(this.#entries.values())
       .filter(isHere)
@@ -91,7 +91,7 @@ export class Members {
   find(name: string): (MemberNode & Readonly<{ state: NodeState; incarnation: number }>) | undefined {
     return this.#entries.get(name)
   }
-  /** Some of the others, in random order. */
+  /** Up to `most` other members in random order, without the one named `but`. 'live' includes suspected members; 'alive' does not. */
   others(most: number, which: 'alive' | 'live' = 'live', but = ''): MemberNode[] {
     const wanted = Array.from(this.#entries.values()).filter(
       (entry) => entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isHere(entry)),
@@ -112,7 +112,7 @@ export class Members {
     return Array.from(this.#entries.values(), ({ name, address, meta, incarnation, state, versions: vsn }) => ({ name, address, meta, incarnation, state, versions: vsn })) // prettier-ignore
   }
 
-  /** Merges the members that another one knows. If that one considers a member dead, it is only suspected here, so that it can still answer. */
+  /** Merges another member's list. Members that it considers dead are only suspected here, so that they can still refute it. */
   merge(nodes: readonly NodeEntry[]): void {
     for (const node of nodes) {
       const { name, incarnation, state } = node
@@ -143,7 +143,7 @@ export class Members {
     if (!wasHere) this.#events.joined(entry)
   }
 
-  /** Handles a message about this member's own name: another member has the name, too, or the message is from before this one's restart. */
+  /** Handles an alive message with this member's name, which may come from a namesake or date from before a restart. */
   #heardOfSelf({ incarnation, address }: AliveMessage): void {
     const self = this.#self
     if (this.#leaving || incarnation < self.incarnation) return
@@ -183,7 +183,7 @@ export class Members {
     }
   }
 
-  /** Returns false if the suspicion was already known. */
+  /** Counts another member's suspicion, which shortens the timeout. Returns false if it was already counted, or enough have been. */
   #confirm(entry: Entry, suspicion: Suspicion, from: string): boolean {
     const { wanted, leastMs, startMs } = suspicion
     const count = suspicion.from.size // the first does not confirm itself

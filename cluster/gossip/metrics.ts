@@ -1,4 +1,4 @@
-// Metrics of a peer about its cluster, under Alertmanager's names.
+// Registers the metrics of a gossip peer, under the names that Prometheus' Alertmanager uses.
 import type { HistogramMetric, MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 
 export type GossipMetrics = Readonly<{

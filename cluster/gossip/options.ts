@@ -1,7 +1,7 @@
 import type { TlsOptions } from '../../src/model/http-options.ts'
 import type { TlsServing } from '../../src/ports/sockets.ts'
 
-/** What Alertmanager's `--cluster.*` flags say; docs of the flags are the reference. Durations are milliseconds, addresses `host:port`. */
+/** The values of Alertmanager's `--cluster.*` flags, whose docs explain them. Addresses are `host:port`. */
 export type GossipOptions = Readonly<{
   listenAddress: string
   /** '' = the address listened on, else a private one of this machine. */
@@ -25,7 +25,7 @@ export type GossipOptions = Readonly<{
   reconnectTimeoutMs: number
   /** Advertises a public address if there is no private one. */
   allowPublicAdvertiseAddress: boolean
-  /** The file of `--cluster.tls-config`, read; null = plain TCP and UDP. `server` is asked at every connection. */
+  /** The contents of `--cluster.tls-config`; null for plain TCP and UDP. `server` is called for every connection. */
   tls: Readonly<{ server: () => TlsServing; client: TlsOptions }> | null
 }>
 

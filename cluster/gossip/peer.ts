@@ -1,7 +1,8 @@
-// A peer in a cluster of Alertmanagers: shares its states with the others, including Prometheus' own Alertmanager, and knows its position among them.
+// The entry point of this folder: a peer in a cluster of Alertmanagers, which may include Prometheus' own. It shares silences and the
+// notification log with the others, and knows its position among them, which decides how long it waits before it notifies.
 //
-//   a state changes ─▶ up to 700 bytes: gossip │ larger: a stream to each peer ─▶ the other peer accepts newer parts
-//   all states ◀──exchanged with one other peer every minute──▶
+//   a state changes ─▶ up to 700 bytes: gossip │ larger: a stream to each peer ─▶ the other peer merges what is newer
+//   all states ◀── exchanged with one other peer, by default every minute ──▶
 import { decodeFullState, decodePart, encodePart } from '../../protocols/alertmanager/cluster.ts'
 import { stateBytesMax } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -20,7 +21,7 @@ import { Reconnector } from './reconnect.ts'
 import { openTlsWire } from './tls-wire.ts'
 import { openPlainWire } from './wire.ts'
 
-/** State that peers share; src/alerting has two of them. */
+/** A state that peers replicate. src/alerting has two: the silences and the notification log. */
 export interface SharedState {
   readonly key: string
   /** Set by `openPeer`. */
@@ -38,7 +39,7 @@ export type PeerDependencies = Readonly<{
   states: readonly SharedState[]
 }>
 
-/** What Alertmanager sends in packets, the key included. */
+/** As in Alertmanager, changes up to this size, including their key, are gossiped in packets. */
 const smallBytes = 700
 const queuedMax = 4096
 const pruneMs = 15 * 60_000

@@ -1,8 +1,8 @@
-// Notices which members are gone, by pinging one after the other.
+// Detects failed members by pinging one after another, as in the SWIM protocol.
 //
-//   ping ──no response in time──▶ others ping it for us, and a stream is tried ──nothing by the end of the interval──▶ suspected
+//   ping ──no ack in time──▶ indirect pings through others, and a ping over a stream ──no ack within the interval──▶ suspected
 //
-// Where even the others do not answer, this member is the one with a problem: it then takes more time before it suspects anybody.
+// If the other members do not respond either, this member is probably the faulty one, and waits longer before it suspects anybody.
 import type { AckMessage, IndirectPingMessage, Message, NodeAddress, PingMessage } from '../../protocols/memberlist/messages.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
@@ -28,7 +28,7 @@ const helpersMax = 3
 const healthMax = 7
 
 export class Prober {
-  /** 0 = well. */
+  /** The health score, where 0 is healthy. Each point adds one interval to the time that a probe waits. */
   health = 0
   readonly #options: ProberOptions
   readonly #asked = new Map<number, PendingProbe>()

@@ -1,7 +1,8 @@
-// Tries to reach missing peers: configured ones, whose names are resolved again each time, and lost members.
+// Joins the configured peers, and keeps trying to reach missing ones: configured peers, whose names are resolved again each time, and
+// members that were lost.
 //
-// The address of a lost member may belong to another machine now, in a cloud even to a peer of another cluster. Therefore, that machine must first confirm
-// its name before it receives any data. Configured addresses are joined without this check.
+// The address of a lost member may now belong to another machine, in a cloud even to a peer of another cluster. Therefore, that machine
+// must confirm its name before it receives any data. Configured addresses are joined without this check.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -12,7 +13,7 @@ import type { MemberNode } from './members.ts'
 import type { GossipMetrics } from './metrics.ts'
 import type { GossipOptions } from './options.ts'
 
-/** How often configured names are looked up where `reconnectIntervalMs` is 0. */
+/** How often configured peers are resolved and joined if `reconnectIntervalMs` is 0. */
 const refreshMs = 15_000
 
 export class Reconnector {
@@ -50,7 +51,7 @@ export class Reconnector {
     this.#own.add(printAddress(gossip.self.address))
   }
 
-  /** Tries to join all configured peers, again and again. Resolves after the first time. */
+  /** Joins the configured peers, and schedules regular retries. Resolves after the first attempt. */
   async start(): Promise<void> {
     const joined = await this.#joinConfigured()
     if (this.#configured.length > 0 && joined === 0 && this.#missing.length > 0)
@@ -78,13 +79,13 @@ export class Reconnector {
   #live(): Set<string> {
     return new Set(this.#gossip.members.live().map(({ address }) => printAddress(address)))
   }
-  /** Peers that should be there. */
+  /** The addresses of configured peers and former members that are not in the cluster now. */
   missing(): string[] {
     const live = this.#live()
     return [...new Set([...this.#missing, ...this.#gone.keys()])].filter((address) => !live.has(address))
   }
 
-  /** @returns how many answered */
+  /** Joins the configured peers that are not members yet, and returns how many of them responded. */
   async #joinConfigured(): Promise<number> {
     const lists = await Promise.all(this.#configured.map((peer) => this.#resolve(peer)))
     const live = this.#live()

@@ -1,4 +1,5 @@
-// Gossip over TLS, as Alertmanager does it: everything goes by streams that both sides have certificates for. Packets to the same member share a stream.
+// The gossip transport over mutual TLS, compatible with Alertmanager's. There is no UDP: packets to a member are sent as frames on one
+// shared connection, and each stream gets a connection of its own.
 import { decodeTlsFrame, encodeTlsFrame } from '../../protocols/alertmanager/tls-frame.ts'
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -9,7 +10,7 @@ import { parseAddress } from './address.ts'
 import type { GossipOptions } from './options.ts'
 import type { Wire, WireEvents } from './wire.ts'
 
-/** Packets that wait for a connection or a slow one; further ones are lost, as packets may be. */
+/** The maximum number of packets queued per connection. Further ones are dropped, which the protocol tolerates. */
 const waitingMax = 256
 
 export async function openTlsWire(
@@ -87,7 +88,7 @@ export async function openTlsWire(
   }
 }
 
-/** The connection that packets to one member take. Once broken it is of no use; the next packet makes another. */
+/** The connection that carries the packets to one member. Once it is broken, the next packet creates a new one. */
 class PacketLine {
   isBroken = false
   readonly #waiting: Uint8Array[] = []
@@ -137,7 +138,7 @@ class PacketLine {
   }
 }
 
-/** The stream with bytes in front that were read already. */
+/** Returns the stream with `head`, bytes that were already read from it, put back in front. */
 function withHead(stream: Stream, head: Uint8Array): Stream {
   if (head.length === 0) return stream
   let first: Uint8Array | null = head

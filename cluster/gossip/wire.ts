@@ -1,4 +1,4 @@
-// How members reach each other: packets by UDP, streams by TCP on the same port. tls-wire.ts has the same over TLS.
+// The transport between gossip members: packets go over UDP, and streams over TCP on the same port. tls-wire.ts is the TLS variant.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { decodeStreamMessage, type StreamMessage } from '../../protocols/memberlist/streams.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -16,7 +16,7 @@ export interface Wire {
 
 export type WireEvents = Readonly<{ packet: (packet: Uint8Array, from: NodeAddress) => void; stream: (stream: Stream) => void }>
 
-/** The attempts to find a free port if the configuration allows any, because the same port must be free for both streams and packets. */
+/** With port 0, this many ports are tried, because the one that the system picks for TCP may be in use for UDP. */
 const portAttempts = 10
 
 export async function openPlainWire(sockets: Sockets, at: NodeAddress, events: WireEvents): Promise<Wire> {
