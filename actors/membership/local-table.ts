@@ -120,8 +120,8 @@ export class LocalTable {
   }
 
   /**
-   * Changes the table: `step` gets the newest one and returns the fields to change, or null where nothing is left to change. Tries again until the
-   * table is written, or throws UNAVAILABLE after `deadlineMs`.
+   * Changes the table: `step` gets the newest one and returns the fields to change, or null if there is nothing to change. Retries
+   * until the table is written, or throws UNAVAILABLE after `deadlineMs`.
    */
   async change(step: (table: ClusterTable) => Partial<ClusterTable> | null, deadlineMs: number): Promise<void> {
     const { clock, table } = this.#deps

@@ -217,7 +217,7 @@ export class NodeMembership implements Membership {
     return this.#changeRow(shard, step)
   }
 
-  /** Takes a node out of service: it leaves the hive when others have its shards and work. Throws NOT_FOUND, or BAD_REQUEST for the last node. */
+  /** Marks a node to leave once others have its shards and work. Throws NOT_FOUND, or BAD_REQUEST for the last member. */
   async drain(node: number): Promise<void> {
     await this.#setState(node, 'draining')
   }

@@ -200,7 +200,7 @@ export class Gossip {
     if (state.length > 0) this.#deps.payload.merge(state)
   }
 
-  /** Exchanges all data with another member. @throws PromhiveError if it does not answer, or violates the protocol */
+  /** Exchanges all data with another member. @throws PromhiveError if it does not respond, or violates the protocol */
   async exchange(to: NodeAddress, join: boolean): Promise<void> {
     const response = await this.#request(to, this.#encodeAll(join, this.#deps.options.label), this.#deps.options.tcpTimeoutMs)
     if (response.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${response.message}`)

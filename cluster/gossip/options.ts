@@ -1,3 +1,4 @@
+// The options of a gossip peer, with Alertmanager's defaults.
 import type { TlsOptions } from '../../src/model/http-options.ts'
 import type { TlsServing } from '../../src/ports/sockets.ts'
 

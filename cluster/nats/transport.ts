@@ -1,6 +1,7 @@
 // Connects with NATS' client, and corrects three of its faults:
 //   - For an IP address it verifies the certificate against the name "localhost".
-//   - Its first connection never fails if a cluster rejects the client: each server announces the others, which puts failed servers back into the pool.
+//   - Its first connection never fails if a cluster rejects the client: each server announces the others, which puts failed
+//     servers back into the pool.
 //   - It ignores a TLS alert after the handshake, which is how TLS 1.3 rejects a client certificate, and reports a timeout later.
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls'

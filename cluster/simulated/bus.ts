@@ -1,6 +1,5 @@
 // Simulates an unreliable network between the members of a Bus. Each member gets a wrapper around one shared inner bus, which delays, drops
-// and duplicates messages as a seed decides, and can be partitioned. Partitions and faults of responses spare a member's messages to
-// itself.
+// and duplicates messages as a seed decides, and can be partitioned. No partition separates a member from itself.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
