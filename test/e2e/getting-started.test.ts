@@ -9,7 +9,7 @@ import { freePort, missingPrograms, temporaryDirectory, until } from '../support
 import { node, root } from '../support/server.ts'
 
 const missing = process.platform === 'linux' ? missingPrograms('prometheus-node-exporter', 'curl', 'bash') : 'skipped: needs Linux'
-const waitMs = 30_000
+const waitMs = 60_000
 
 /** The tutorial with free ports in place of its own. */
 async function readTutorial() {
@@ -60,10 +60,12 @@ async function expectDashboard(link) {
     .map(({ targets }) => targets[0].expr.replaceAll('$instance', instance).replaceAll('$__rate_interval', '1m'))
     .filter((query) => /node_(cpu|memory)/.test(query))
   expect(queries).toHaveLength(2)
-  for (const query of queries) expect((await api(`/api/v1/query?${new URLSearchParams({ query })}`)).data.result, query).toHaveLength(1)
+  // On a busy machine a scrape may time out, and its series are then stale until the next one
+  for (const query of queries)
+    await until(query, async () => (await api(`/api/v1/query?${new URLSearchParams({ query })}`)).data.result.length === 1, waitMs)
 }
 
-it.skipIf(missing)(`the tutorial leads to a dashboard and a delivered alert ${missing}`, { timeout: 120_000 }, async () => {
+it.skipIf(missing)(`the tutorial leads to a dashboard and a delivered alert ${missing}`, { timeout: 240_000 }, async () => {
   const home = temporaryDirectory()
   onTestFinished(home.remove)
   wrapExporter(home.path)
