@@ -92,13 +92,14 @@ export class Maintenance {
     uploadedUntilMs: number | null,
   ): Promise<void> {
     const { workers, disk, options } = this.#deps
-    const written = await this.#ended.write(responses.flatMap(({ heads }) => heads))
+    const heads = responses.flatMap((response) => response.heads)
+    const written = await this.#ended.write(heads)
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
     const listed = written.ended === 0 ? responses : await workers.requestAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((response) => response.blocks.map(({ meta }) => meta))]
-    // Heads are empty after a restore or a takeover, and the last window may get more samples. Its blocks do not tell: one of late samples spans the
-    // whole window.
-    const headFromMs = written.headFromMs < Infinity ? written.headFromMs : largest(blocks.map(({ maxTime }) => maxTime)) - 1
+    // A window takes samples until half a window after its end. The heads do not show that after a restore or a takeover, when they begin empty.
+    const newestMs = Math.max(largest(blocks.map(({ maxTime }) => maxTime)), largest(heads.map((head) => head.newestMs)))
+    const headFromMs = Math.min(written.headFromMs, newestMs - options.chunkRangeMs / 2)
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
     const directory = this.shipping?.directory
     if (directory && uploadedUntilMs !== null) {
