@@ -3,6 +3,7 @@
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'
+import { sameValue } from '../../src/base/secret.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import { printDuration } from '../../src/model/duration.ts'
@@ -264,10 +265,10 @@ export class ScrapeManager {
   #reload(job: Job, options: ScrapeOptions): void {
     const before = job.options
     if (before === options && options.scrapeFailureLogFile === '') return
-    const unchanged = JSON.stringify(before) === JSON.stringify(options)
+    const unchanged = sameValue(before, options)
     if (unchanged && options.scrapeFailureLogFile === '') return
     const oldClient = job.client
-    const sameClient = JSON.stringify(before.http) === JSON.stringify(options.http)
+    const sameClient = sameValue(before.http, options.http)
     const client = sameClient ? oldClient : this.#setup.http.client(options.http, options.jobName)
     job.options = options
     job.client = client

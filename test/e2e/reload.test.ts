@@ -77,6 +77,20 @@ describe('reload', () => {
     expect(same!.values.every(([, value]) => value === 1)).toBe(true)
   })
 
+  it('of a job whose modulus needs 64 bits', async () => {
+    const hashed = (label: string): string =>
+      config({ one: a.address }).replace(
+        'static_configs',
+        `relabel_configs: [{ action: hashmod, modulus: 18446744073709551615, target_label: ${label} }], $&`,
+      )
+    const at = home({ config: hashed('before') })
+    const server = await start(at)
+    await until('the target is scraped', () => server.value('m{before!=""}'))
+    at.write('prometheus.yml', hashed('after'))
+    server.process.signal('SIGHUP')
+    await until('the new rule applies', () => server.value('m{after!=""}'))
+  })
+
   it('by SIGHUP while it starts, at whichever moment', async () => {
     const dir = home({ config: config({ old: a.address }) })
     for (const line of ['Starting Promhive', 'Listening on']) {
