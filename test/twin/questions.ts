@@ -144,6 +144,7 @@ export class Questions {
     const selector = this.#selector()
     const endMs = this.#time()
     const range = { startMs: endMs - this.#pick([10 * minute, hour, 5 * hour]), endMs }
+    const hasOnlyFloats = !matching(this.#sent, selector).some(({ kind }) => kind.startsWith('native'))
     const read = (form: 'chunks' | 'samples'): Question => ({
       text: `remote read of ${form}: ${selector} ${JSON.stringify(range)}`,
       request: requests.remoteRead(selector, range, form),
@@ -155,7 +156,7 @@ export class Questions {
       this.#list('series', selector),
       this.#list(this.#pick(['labels', 'label/pod/values', 'label/path/values', 'label/job/values']), selector),
       // Prometheus 2.42 sends no native histograms as samples
-      read(isVersion3 && this.#rng.chance(0.5) ? 'samples' : 'chunks'),
+      read((isVersion3 || hasOnlyFloats) && this.#rng.chance(0.5) ? 'samples' : 'chunks'),
     ]
   }
 

@@ -15,6 +15,7 @@ export const commonFlags = [
   '--web.enable-remote-write-receiver',
   '--web.enable-admin-api',
   '--web.enable-lifecycle',
+  '--storage.remote.read-sample-limit=0',
   '--scrape.discovery-reload-interval=200ms',
   '--enable-feature=exemplar-storage,promql-experimental-functions,promql-binop-fill-modifiers',
 ]

@@ -28,7 +28,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memoryBy
     enableQueryCost: features.has('query-cost'),
     searchLimitMax: flags['web.search.max-limit'],
     listRangeMsDefault: features.has('metadata-default-time-range') ? flags['web.metadata.default-time-range'] : 0,
-    remoteReadSamplesMax: flags['storage.remote.read-sample-limit'],
+    remoteReadSamplesMax: flags['storage.remote.read-sample-limit'] || Infinity,
     remoteReadFrameBytesMax: flags['storage.remote.read-max-bytes-in-frame'],
     remoteReadConcurrencyMax: flags['storage.remote.read-concurrent-limit'],
     notificationSubscribersMax: flags['web.max-notifications-subscribers'],
