@@ -2,6 +2,7 @@
 // shard's directory last. After an interruption, complete files are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
+import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { blockNames, deleteBlock } from '../../src/tsdb/block/directory.ts'
@@ -110,6 +111,7 @@ export class ReplicaFetcher {
           { kind: 'read', copy: transferId, name, position, bytesMax: partBytes },
           deadlineMs,
         )) as Uint8Array
+        if (part.length === 0) throw new PromhiveError('UNAVAILABLE', `cannot fetch ${name}: it ends after ${position} of ${bytes} bytes`)
         file.write(part, position)
         position += part.length
         progress.fetched += part.length

@@ -28,12 +28,19 @@ export function parseNatsAddresses(text: string): NatsAddresses {
     tls ||= scheme === 'tls'
     // Parsing as http drops an explicit port 80, which must not turn into the default 4222.
     servers.push(`${url.hostname}:${url.port !== '' ? url.port : /:80\/?$/.test(full) ? '80' : '4222'}`)
+    const decoded = (part: string): string => {
+      try {
+        return decodeURIComponent(part)
+      } catch {
+        throw bad('a % in its credentials must be written as %25')
+      }
+    }
     if (url.username !== '') {
-      const user = decodeURIComponent(url.username)
+      const user = decoded(url.username)
       credentials =
         url.password === ''
           ? { kind: 'token', token: new Secret(user) }
-          : { kind: 'password', user, password: new Secret(decodeURIComponent(url.password)) }
+          : { kind: 'password', user, password: new Secret(decoded(url.password)) }
     }
   }
   if (servers.length === 0)

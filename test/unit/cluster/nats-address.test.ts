@@ -35,6 +35,12 @@ it.each([
   expect(() => parseNatsAddresses(text)).not.toThrow(/secret/)
 })
 
+it('names the cause if a password has a bare percent sign', () => {
+  expect(() => parseNatsAddresses('nats://me:50%off@localhost')).toThrow(
+    /address nats:..localhost: a % in its credentials must be written as %25/,
+  )
+})
+
 it('names of hives do not meet', () => {
   const [a, ab] = [hiveNames('a'), hiveNames('a-log-1')]
   expect(a.shardOf(a.logStream(7))).toBe(7)
