@@ -31,6 +31,8 @@ export type Past = {
 const changedIn3 = /:\w*\]|\b(rate|increase|first_over_time|mad_over_time|predict_linear)\(|fill|atan2/
 /** Up to 3.14, the two fill values are swapped with `group_right`. */
 const wrongIn3 = /group_right \([^)]*\) fill_/
+/** The quantile of negative counts depends on the empty buckets that a histogram gets from others in its chunk. */
+const undefinedIn3 = /^histogram_quantile\([^,]*,.*(-|delta)/
 const histogramsIn2 = ['latency', 'sum(latency)', 'sum by (job) (sizes)', 'histogram_count(sum by (zone) (pod_latency))']
 
 export function matching(series: readonly Series[], selector: string): Series[] {
@@ -177,7 +179,7 @@ export class Questions {
   #promql(make: (rng: Rng, startMs: number) => string): Question {
     const startMs = this.#time() - hour - 20 * minute
     let text = make(this.#rng, startMs)
-    while ((isVersion3 ? wrongIn3 : changedIn3).test(text)) text = make(this.#rng, startMs)
+    while (isVersion3 ? wrongIn3.test(text) || undefinedIn3.test(text) : changedIn3.test(text)) text = make(this.#rng, startMs)
     const fromMs = startMs + this.#rng.below(1200) * 1000
     if (this.#rng.chance(0.3)) return instant(text, fromMs)
     const step = this.#pick([15, 60, 73, 300])
