@@ -43,7 +43,7 @@ const patienceByRankMs = 10 * 60_000
 export class HiveShipping {
   readonly #deps: HiveShippingDependencies
   /** Whether this node has taken over from the assigned one. */
-  #standsIn = false
+  #hasTakenOver = false
   /** The end of the bucket's samples as last seen, when that last changed, and the end of this node's own last upload. */
   #seenUntilMs = -Infinity
   #progressMs: number
@@ -66,14 +66,14 @@ export class HiveShipping {
     if (untilMs !== this.#seenUntilMs) {
       this.#seenUntilMs = untilMs
       this.#progressMs = clock.nowMs()
-      if (untilMs !== this.#shippedUntilMs) this.#standsIn = false
+      if (untilMs !== this.#shippedUntilMs) this.#hasTakenOver = false
     }
-    if (isOwn()) this.#standsIn = false
-    if (isOwn() || this.#standsIn) return true
+    if (isOwn()) this.#hasTakenOver = false
+    if (isOwn() || this.#hasTakenOver) return true
     const isOver = (sinceMs: number): boolean => clock.nowMs() - sinceMs > patienceMs + rank() * patienceByRankMs
     if (!isOver(this.#progressMs)) return false
     const window = await this.#next()
-    return (this.#standsIn = window !== null && isOver(this.#dueMs(window)))
+    return (this.#hasTakenOver = window !== null && isOver(this.#dueMs(window)))
   }
 
   /** Uploads all due windows, oldest first. Throws if the bucket or another node fails; the next call resumes. */

@@ -444,6 +444,6 @@ export class HiveHolders implements SeriesHolders {
     const leader = this.#leaderOf(shard)
     if (this.#own.quietMs > quietMsMax || this.#mayMove(shard, node)) return false
     // After a recent partition, this node cannot know whether another node was the leader meanwhile.
-    return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.hearingMs) > settledMs
+    return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.connectedForMs) > settledMs
   }
 }

@@ -63,7 +63,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** By shard: first offset of the current log. */
   readonly #logs: number[] = []
   /** Shards whose series must be announced again, because the log was replaced or a replica started in the middle of it. */
-  readonly #strange = new Set<number>()
+  readonly #unannounced = new Set<number>()
   /** Called when this node no longer needs the oldest records of a log. */
   onNeeds: () => void = () => {}
   /** Number of appends that NATS did not accept. */
@@ -243,7 +243,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#logs[shard] = first
     this.#log.expect(shard, first)
     if (before === undefined) return
-    this.#strange.add(shard)
+    this.#unannounced.add(shard)
     this.#written[shard] = 0
     this.#spool?.again(shard)
     const unheard = [...(this.#fresh[shard]?.splice(0) ?? []), ...(this.#unheard[shard] ?? [])]
@@ -258,7 +258,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Makes the next append announce this node's open series again, for a replica that does not know them. */
   announceAgain(shard: number): void {
-    this.#strange.add(shard)
+    this.#unannounced.add(shard)
   }
 
   /** Whether replicas have applied all of this node's records for a shard. If so, the records kept for resending are discarded. */
@@ -303,7 +303,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     { publisher, sequence }: Readonly<{ publisher: number; sequence: number }>,
   ): Promise<AppendOutcome | null> {
     const announcer = this.#announcer
-    if (!this.#strange.has(shard) || announcer === null || announcer.publisher !== publisher) return null
+    if (!this.#unannounced.has(shard) || announcer === null || announcer.publisher !== publisher) return null
     const first = this.#logs[shard]
     const records = announcer.announcementsBefore(shard, Math.floor(sequence / 2))
     for (const [i, record] of records.entries()) {
@@ -311,7 +311,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       const outcome = await this.#log.append(shard, record, { publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1) })
       if (outcome.kind !== 'ok') return outcome
     }
-    if (first === this.#logs[shard]) this.#strange.delete(shard)
+    if (first === this.#logs[shard]) this.#unannounced.delete(shard)
     return null
   }
 

@@ -73,7 +73,7 @@ export class SentLog implements RetainedLog {
     return begin === 1 ? 0 : begin + repeatedRecords
   }
 
-  isMadeAnew(offset: number): boolean {
+  isRebuilt(offset: number): boolean {
     return offset < this.#deps.hiveLog.beginOf(this.#deps.shard)
   }
 

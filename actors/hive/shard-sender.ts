@@ -92,7 +92,7 @@ export class ShardSender {
   /** The progress as last read from NATS or disk, or as this node left it when it stopped sending. */
   #heard: Sent | null = null
   /** Progress that this node made but could not store in NATS. */
-  #untold: Taken | null = null
+  #unsaved: Taken | null = null
   /** Serializes state changes. */
   readonly #changes = new Serial()
   #isPolling = false
@@ -112,7 +112,7 @@ export class ShardSender {
 
   /** The latest progress that this node knows of. */
   get known(): Sent | null {
-    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#untold ?? this.#heard)
+    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#unsaved ?? this.#heard)
   }
 
   /** Takes over, hands over or stands by, whichever is due. Never rejects. */
@@ -197,8 +197,8 @@ export class ShardSender {
     // NATS may have lost the progress together with the log, so request it from the other nodes.
     const recalled = storedProgress === null && begin > 1 ? await this.#recall() : null
     const known =
-      storedProgress !== null && storedProgress.version === this.#untold?.version
-        ? this.#untold
+      storedProgress !== null && storedProgress.version === this.#unsaved?.version
+        ? this.#unsaved
         : (storedProgress ?? recalled?.sent ?? null)
     const sent = known === null ? null : sentInLog(known, begin)
     const owner = storedProgress === null ? 0 : sent!.owner
@@ -218,7 +218,7 @@ export class ShardSender {
     const onLost = (): void => void this.poll()
     const positions = await SentPositions.take({ shard, node: membership.number, value, file, clock, onLost }, sent)
     if (positions === null) return
-    this.#untold = null
+    this.#unsaved = null
     const stored: StoredRecordsDependencies = {
       since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
       samples: async (startMs, endMs) =>
@@ -271,7 +271,7 @@ export class ShardSender {
     await sender.stop(isOver ? 0 : Math.min(handOverMsMax / 2, remoteWrite.flushDeadlineMs))
     sender.leave()
     log.close()
-    if (isOver) this.#untold = positions.taken
+    if (isOver) this.#unsaved = positions.taken
     else await positions.release()
     this.#heard = positions.taken
     this.#state = { kind: 'standingBy', keptMs: -Infinity }

@@ -80,7 +80,7 @@ export class Liveness {
   }
 
   /** For how long this node has been receiving its own heartbeats; 0 while it is partitioned. */
-  get hearingMs(): number {
+  get connectedForMs(): number {
     return this.isPartitioned ? 0 : this.#clock.monotonicMs() - this.#listeningMs
   }
 

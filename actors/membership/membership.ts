@@ -45,7 +45,7 @@ export interface Membership {
   /** Whether an established member knows that this node has joined, so that it may accept writes (admission.ts). */
   readonly isAdmitted: boolean
   /** For how long this node has been receiving its own heartbeats through NATS without interruption. */
-  readonly hearingMs: number
+  readonly connectedForMs: number
   /** For how long heartbeats of all nodes have arrived without a gap. If this node missed some, others probably missed its own. */
   readonly steadyMs: number
   /** Adopts a table received from another node, if it is newer. */

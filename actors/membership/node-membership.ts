@@ -117,8 +117,8 @@ export class NodeMembership implements Membership {
     return this.isPartitioned || this.isLogUnresponsive()
   }
 
-  get hearingMs(): number {
-    return this.#liveness.hearingMs
+  get connectedForMs(): number {
+    return this.#liveness.connectedForMs
   }
 
   get steadyMs(): number {

@@ -26,8 +26,8 @@ export class OwnWork implements WorkShare {
   readonly #missed = new Map<number, number>()
   #sharing: readonly number[] = []
   /** For each job that some nodes fail to discover, the nodes whose discovery works. They share the job's targets. */
-  #seeing: ReadonlyMap<string, readonly number[]> = new Map()
-  /** The previous value of `#seeing`, which also applies until other nodes know of the change. */
+  #candidates: ReadonlyMap<string, readonly number[]> = new Map()
+  /** The previous value of `#candidates`, which also applies until other nodes know of the change. */
   #seeingBefore: Readonly<{ nodes: ReadonlyMap<string, readonly number[]>; untilMs: number }> = { nodes: new Map(), untilMs: -Infinity }
   #isTimed = false
   #begins = false
@@ -43,7 +43,7 @@ export class OwnWork implements WorkShare {
 
   isOwn(slot: number, job = ''): boolean {
     const { nodes, untilMs } = this.#seeingBefore
-    return this.#isOwnBy(slot, this.#seeing.get(job)) || (this.#clock.monotonicMs() < untilMs && this.#isOwnBy(slot, nodes.get(job)))
+    return this.#isOwnBy(slot, this.#candidates.get(job)) || (this.#clock.monotonicMs() < untilMs && this.#isOwnBy(slot, nodes.get(job)))
   }
 
   /** @param seeing the nodes whose discovery works for the job; undefined if the job needs no special treatment. */
@@ -121,9 +121,9 @@ export class OwnWork implements WorkShare {
       if (others.length > 0 && others.length < this.#sharing.length) seeing.set(job, others)
     }
     const textOf = (nodes: ReadonlyMap<string, readonly number[]>): string => JSON.stringify([...nodes])
-    if (textOf(seeing) === textOf(this.#seeing)) return
-    this.#seeingBefore = { nodes: this.#seeing, untilMs: this.#clock.monotonicMs() + keepMs }
-    this.#seeing = seeing
+    if (textOf(seeing) === textOf(this.#candidates)) return
+    this.#seeingBefore = { nodes: this.#candidates, untilMs: this.#clock.monotonicMs() + keepMs }
+    this.#candidates = seeing
     this.#notify()
     this.#clock.after(keepMs, () => this.#notify())
   }

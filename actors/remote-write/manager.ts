@@ -46,7 +46,7 @@ export interface RetainedLog extends SendableLog {
   /** The first record that still exists. */
   first(shard: number): number
   /** Whether the record was lost with an earlier log and is rebuilt from the storage. Reading such a record requires no base. */
-  isMadeAnew?(offset: number): boolean
+  isRebuilt?(offset: number): boolean
   keepFrom(shard: number, offset: number): Promise<void>
 }
 
@@ -277,7 +277,7 @@ export class RemoteWrite {
     const from = { done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
       const first = smallest(positions.done.map((row) => row[shard * 2]!))
-      if (this.#deps.log.isMadeAnew?.(first) === true) return { offset: first - 1, publishers: [] }
+      if (this.#deps.log.isRebuilt?.(first) === true) return { offset: first - 1, publishers: [] }
       const before = known.filter(({ offset }) => offset < first)
       for (const { offset, unwritten } of before.toReversed()) {
         const base = unwritten ?? this.#file.readBase(shard, offset)
@@ -362,7 +362,7 @@ export class RemoteWrite {
   }
 
   /** Whether all samples in the log have been sent. */
-  get isLevel(): boolean {
+  get isCaughtUp(): boolean {
     const { log } = this.#deps
     return this.#running.every(({ endpoint }) => this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard)))
   }

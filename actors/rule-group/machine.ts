@@ -63,7 +63,7 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
  */
 const evaluationsBeforeRestore = 2
 /** How far back missed slots are evaluated. */
-const madeUpMs = 60_000
+const catchUpMsMax = 60_000
 const lookupsMax = 6
 const lookupRetryMs = 1_000
 
@@ -97,7 +97,7 @@ export const ruleGroup = setup({
   actions: {
     goOn: assign(({ context }, lastMs: number | null) => {
       const { slotMs, intervalMs, phaseMs, takenOverMs, evaluations } = context
-      const doneMs = Math.max(lastMs ?? slotMs, evaluations > 0 ? slotMs : 0, takenOverMs! - madeUpMs)
+      const doneMs = Math.max(lastMs ?? slotMs, evaluations > 0 ? slotMs : 0, takenOverMs! - catchUpMsMax)
       return { levelMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
     }),
     fallBack: assign(({ context }) => ({ takenOverMs: context.nowMs(), lookups: 0, isBehind: true })),
@@ -147,7 +147,7 @@ export const ruleGroup = setup({
       on: { stop: 'stopped' },
       invoke: {
         src: 'lastSlot',
-        input: ({ context: { work, takenOverMs } }) => ({ work, sinceMs: takenOverMs! - madeUpMs }),
+        input: ({ context: { work, takenOverMs } }) => ({ work, sinceMs: takenOverMs! - catchUpMsMax }),
         onDone: { target: 'waiting', actions: { type: 'goOn', params: ({ event }) => event.output } },
         onError: { target: 'lookingAgain', actions: assign({ lookups: ({ context }) => context.lookups + 1 }) },
       },

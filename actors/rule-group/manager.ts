@@ -26,7 +26,7 @@ import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
 import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
-import { patientQuery } from './patient-query.ts'
+import { retryingQuery } from './retrying-query.ts'
 
 export type RuleManagerDependencies = Readonly<{
   runtime: ActorRuntime
@@ -87,8 +87,8 @@ export class RuleManager {
     this.#deps = deps
     const { query, selectLast, appender, clock, logger, tracer, flags, features, share } = deps
     this.#environment = {
-      query: share === undefined ? query : patientQuery(query, clock),
-      ...(share !== undefined && { wholeQuery: patientQuery(query, clock, true) }),
+      query: share === undefined ? query : retryingQuery(query, clock),
+      ...(share !== undefined && { wholeQuery: retryingQuery(query, clock, true) }),
       selectLast,
       appender,
       logger,

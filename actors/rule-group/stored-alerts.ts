@@ -11,7 +11,7 @@ import type { FiringAlerts, RuleAlerts } from './firing-alerts.ts'
 export type StoredAlertsDependencies = Readonly<{
   firing: Pick<FiringAlerts, 'all' | 'changes' | 'recall'>
   value: VersionedValue
-  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned' | 'hearingMs'>
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned' | 'connectedForMs'>
   clock: Clock
 }>
 
@@ -43,7 +43,7 @@ export class StoredAlerts {
     const nowMs = clock.monotonicMs()
     try {
       // A node that has been connected since its last read has received every update, and need not read again.
-      if (!membership.isPartitioned && nowMs - this.#readMs > membership.hearingMs + 1) {
+      if (!membership.isPartitioned && nowMs - this.#readMs > membership.connectedForMs + 1) {
         firing.recall(await this.#read())
         this.#readMs = nowMs
       }

@@ -50,7 +50,7 @@ class Window {
   readonly #view: DataView
   #start = 0
   #filled = 0
-  #request = windowBytesMin
+  #readBytes = windowBytesMin
   readBytes = 0
 
   constructor(file: DiskFile, end: number) {
@@ -65,8 +65,8 @@ class Window {
   #hold(position: number, count: number): void {
     if (position >= this.#start && position + count <= this.#start + this.#filled) return
     const near = position >= this.#start && position <= this.#start + this.#filled + skippedBytesMax
-    this.#request = near ? Math.min(this.#request * 4, windowBytesMax) : windowBytesMin
-    const length = Math.min(Math.max(this.#request, count), this.#end - position)
+    this.#readBytes = near ? Math.min(this.#readBytes * 4, windowBytesMax) : windowBytesMin
+    const length = Math.min(Math.max(this.#readBytes, count), this.#end - position)
     this.#filled = length <= 0 ? 0 : this.#file.read(this.#bytes.subarray(0, length), position)
     this.#start = position
     this.readBytes += this.#filled

@@ -75,7 +75,7 @@ export class Gossip {
       probeIntervalMs: options.probeIntervalMs,
       probeTimeoutMs: options.probeTimeoutMs,
       send: (messages, to) => this.#send(messages.map(encodeMessage), to),
-      requestByStream: (ping, to, timeoutMs) => this.request(ping, to, timeoutMs).catch(() => false),
+      requestByStream: (ping, to, timeoutMs) => this.ping(ping, to, timeoutMs).catch(() => false),
       answered: events.answered,
     })
     this.#scheduleExchange(rng.next() * options.pushPullIntervalMs)
@@ -209,7 +209,7 @@ export class Gossip {
   }
 
   /** Pings an address over a stream; returns whether the member there has the ping's name. @throws PromhiveError if nothing responds */
-  async request(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
+  async ping(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
       await stream.write(encodeStreamMessage(encodeMessage(ping), this.#deps.options.label))

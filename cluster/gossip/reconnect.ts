@@ -124,13 +124,13 @@ export class Reconnector {
     return (await late).map((address) => ({ host: address, port }))
   }
 
-  #request(name: string, address: NodeAddress): Promise<boolean> {
+  #ping(name: string, address: NodeAddress): Promise<boolean> {
     const { self } = this.#gossip
     const ping = { kind: 'ping', sequence: 0, node: name, source: self.address, sourceNode: self.name } as const
-    return this.#gossip.request(ping, address, this.#options.tcpTimeoutMs)
+    return this.#gossip.ping(ping, address, this.#options.tcpTimeoutMs)
   }
   #isSelf(address: NodeAddress): Promise<boolean> {
-    return this.#request(this.#gossip.self.name, address).catch(() => false)
+    return this.#ping(this.#gossip.self.name, address).catch(() => false)
   }
 
   async #findGone(): Promise<void> {
@@ -142,7 +142,7 @@ export class Reconnector {
         if (reconnectTimeoutMs > 0 && this.#clock.monotonicMs() - sinceMs > reconnectTimeoutMs) return void this.#gone.delete(text)
         if (configured.has(text) || this.#closed) return
         try {
-          if (await this.#request(name, address)) {
+          if (await this.#ping(name, address)) {
             await this.#gossip.exchange(address, true)
             this.#metrics.reconnections.inc()
           } else if (this.#gone.get(text)?.name === name) {

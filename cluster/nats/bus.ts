@@ -92,7 +92,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     for (const to of [node, 'all'])
       connection.subscribe(`${orders}.${to}`, { callback: (error, message) => void (error === null && responding.ordered(message)) })
   })
-  link.onTurn((connected) => {
+  link.onConnectionChange((connected) => {
     if (connected) return
     // Responses that were in transit are lost, so no pending request can complete.
     for (const { target } of pending.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))

@@ -11,7 +11,7 @@ import { createInbox, type Msg, type Subscription } from '@nats-io/transport-nod
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
-import { isSilence, type NatsLink } from './link.ts'
+import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { decodeRecord, recordMessageBytesMax } from './record.ts'
 import { errorCodeOf } from './streams.ts'
@@ -70,12 +70,12 @@ export class Feed {
   #beginnings = 0
   #ended = false
   #missingMsMax = missingMsMin
-  readonly #untell: () => void
+  readonly #unsubscribe: () => void
 
   constructor(options: FeedOptions) {
     this.#options = options
     this.#next = options.from
-    this.#untell = options.link.onTurn(() => this.#begin())
+    this.#unsubscribe = options.link.onConnectionChange(() => this.#begin())
     // The callbacks must not run before the constructor has returned.
     queueMicrotask(() => this.#begin())
   }
@@ -84,7 +84,7 @@ export class Feed {
     this.#ended = true
     this.#options.link.unread.delete(this.#options.stream)
     this.#stop()
-    this.#untell()
+    this.#unsubscribe()
   }
 
   #fail(why: LogReadFailure): void {
@@ -141,7 +141,7 @@ export class Feed {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
     const why = refusal(messageOf(cause))
-    const isRefused = errorCodeOf(cause) !== 0 && !isSilence(cause)
+    const isRefused = errorCodeOf(cause) !== 0 && !isNoResponse(cause)
     const isKnown = [...link.unread.values()].includes(why)
     if (isRefused) link.unread.set(stream, why)
     if (isRefused && !isKnown) link.options.logger.error({ stream, why }, 'NATS does not let this node read the log of the hive')

@@ -1,6 +1,6 @@
 // A node's connection to NATS, shared by the bus, the log and the table. It checks that the server is suitable, reconnects automatically,
-// and retries JetStream requests during leader elections. `connected` is the current state, and `onTurn` reports changes.
-import { Positions } from '../../src/base/places.ts'
+// and retries JetStream requests during leader elections. `connected` is the current state, and `onConnectionChange` reports changes.
+import { Semaphore } from '../../src/base/semaphore.ts'
 import type { NatsOptions } from './options.ts'
 import {
   AuthorizationError,
@@ -42,7 +42,7 @@ export class NatsLink {
   connected = false
   #closed = false
   /** Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages. */
-  readonly catchingUp = new Positions(8)
+  readonly catchingUp = new Semaphore(8)
   /** The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by exceeding it. */
   portionRecordsMax = Infinity
   /** The streams that NATS refuses to let this node read, with the reasons. */
@@ -85,7 +85,7 @@ export class NatsLink {
       try {
         return await request(this.manager)
       } catch (thrown) {
-        if (!isSilence(thrown) || clock.monotonicMs() + waitMs - startMs > silenceMsMax) throw thrown
+        if (!isNoResponse(thrown) || clock.monotonicMs() + waitMs - startMs > silenceMsMax) throw thrown
         await clock.sleep(waitMs)
       }
     }
@@ -107,7 +107,7 @@ export class NatsLink {
   }
 
   /** Calls back whenever the connection is lost or restored. Returns a function that unsubscribes. */
-  onTurn(task: (connected: boolean) => void): () => void {
+  onConnectionChange(task: (connected: boolean) => void): () => void {
     this.#turns.add(task)
     return () => this.#turns.delete(task)
   }
@@ -135,8 +135,8 @@ export class NatsLink {
   /** Calls back once the first connection exists, at once if it already does. Subscriptions on it survive reconnections. */
   whenConnected(task: (connection: NatsConnection) => void): void {
     if (this.connection !== null) return task(this.connection)
-    const untell = this.onTurn(() => {
-      untell()
+    const unsubscribe = this.onConnectionChange(() => {
+      unsubscribe()
       task(this.connection!)
     })
   }
@@ -242,7 +242,7 @@ export class NatsLink {
 }
 
 /** Whether an error only means that no server has responded, so that the request may be retried. */
-export function isSilence(thrown: unknown): boolean {
+export function isNoResponse(thrown: unknown): boolean {
   if (thrown instanceof TimeoutError) return true
   if (thrown instanceof JetStreamApiError) return thrown.status === 503
   const cause = thrown instanceof Error ? (thrown.cause ?? thrown) : thrown

@@ -10,7 +10,7 @@ export class NatsCounts {
 
   constructor(link: NatsLink) {
     this.#link = link
-    link.onTurn((connected) => void (connected || this.#losses++))
+    link.onConnectionChange((connected) => void (connected || this.#losses++))
   }
 
   count(outcome: AppendOutcome): AppendOutcome {

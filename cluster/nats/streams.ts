@@ -9,7 +9,7 @@ import {
   type StreamState,
 } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { isSilence, type NatsLink } from './link.ts'
+import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 
 const streamNotFound = 10059
@@ -167,7 +167,7 @@ async function orSilence<T>(request: Promise<T>): Promise<T | null> {
   try {
     return await request
   } catch (thrown) {
-    if (errorCodeOf(thrown) === streamNotFound || isSilence(thrown)) return null
+    if (errorCodeOf(thrown) === streamNotFound || isNoResponse(thrown)) return null
     throw thrown
   }
 }

@@ -27,7 +27,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   let timer: Timer | null = null
   let polling = false
   let again = false
-  let untell: (() => void) | null = null
+  let unsubscribe: (() => void) | null = null
 
   const notify = (value: TableValue): void => {
     for (const watcher of watchers) {
@@ -67,8 +67,8 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     watch(handler) {
       const watcher = { delivered: null, handler }
       watchers.add(watcher)
-      if (untell === null) {
-        untell = link.onTurn(poll)
+      if (unsubscribe === null) {
+        unsubscribe = link.onConnectionChange(poll)
         link.whenConnected((connection) => connection.subscribe(changeSubject, { callback: poll }))
       }
       poll()
@@ -77,7 +77,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     close() {
       watchers.clear()
       timer?.cancel()
-      untell?.()
+      unsubscribe?.()
     },
   }
 }

@@ -95,7 +95,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const wake = (): void => {
     for (const { all } of stores) for (const one of all) one.changed()
   }
-  const responses = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
+  const responds = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
 
   const wire = (node: string, open: () => boolean): Wire => {
     const luck = rng.fork()
@@ -105,7 +105,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       clock,
       delayMs,
       refuses: () => !open() || (!hasServer(node) && luck.chance(0.5)),
-      hears: (one) => open() && connected(node) && responses(one),
+      hears: (one) => open() && connected(node) && responds(one),
       async request(one, serve) {
         const startMs = clock.monotonicMs()
         const noResponse = async (): Promise<null> => {
@@ -116,7 +116,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
         arrivalMs = Math.max(arrivalMs, startMs + delayMs())
         await clock.sleep(arrivalMs - startMs)
         if (!open() || !connected(node) || luck.chance(faults.lostRequest)) return noResponse()
-        if (!responses(one)) {
+        if (!responds(one)) {
           // The old leader may have replicated the request before it died, so it can take effect without a response.
           if (luck.chance(0.2)) serve()
           return noResponse()

@@ -1,8 +1,8 @@
-import { Positions } from './places.ts'
+import { Semaphore } from './semaphore.ts'
 
 /** Limits the number of simultaneous tasks. Once a task has failed, all waiting ones fail with the same error. */
 export function turns(max: number): <T>(work: () => Promise<T>) => Promise<T> {
-  const places = new Positions(max)
+  const places = new Semaphore(max)
   let failure: Readonly<{ thrown: unknown }> | null = null
   return (work) =>
     places.run(async () => {

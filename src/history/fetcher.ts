@@ -1,7 +1,7 @@
 // Fetches parts of objects: nearby ranges in one request, many requests in parallel, and no bytes twice.
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { Positions } from '../base/places.ts'
+import { Semaphore } from '../base/semaphore.ts'
 import type { Bucket, ByteRange } from './buckets/bucket.ts'
 import { type FetchedFile, type FetchedFiles, MissingBytes } from './fetched-files.ts'
 import { inParallel } from './in-parallel.ts'
@@ -20,7 +20,7 @@ export class Fetcher {
   readonly files: FetchedFiles
   readonly #bucket: Bucket
   readonly #pending = new Map<string, Promise<void>>()
-  readonly #requests = new Positions(requestsAtOnce)
+  readonly #requests = new Semaphore(requestsAtOnce)
 
   constructor(bucket: Bucket, files: FetchedFiles) {
     this.#bucket = bucket

@@ -152,7 +152,7 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
         for (const data of kept) await link.connection!.request(config.subjects[0]!, data)
         await Promise.all(
           nodes.map(async ({ link: one }) => {
-            const back = new Promise<void>((resolve) => one.onTurn((connected) => connected && resolve()))
+            const back = new Promise<void>((resolve) => one.onConnectionChange((connected) => connected && resolve()))
             await one.connection!.reconnect()
             await back
           }),

@@ -204,7 +204,7 @@ describe.skipIf(natsMissing !== '')(
         const node = await natsNode(nats, newHive(), { credentials })
         writeFileSync(credentials.file, accounts.credentials())
         const turns: boolean[] = []
-        node.link.onTurn((connected) => turns.push(connected))
+        node.link.onConnectionChange((connected) => turns.push(connected))
         await until('the node is back with the new token', () => turns.join() === 'false,true')
         expect(await node.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toEqual({ kind: 'ok', offset: 1 })
         await node.close()

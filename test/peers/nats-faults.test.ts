@@ -118,7 +118,7 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
       for (let sequence = 1; sequence <= records; sequence++)
         await Promise.all(Array.from({ length: shards }, (_, i) => writer.log.append(i, record, { publisher: 1, sequence })))
       let turns = 0
-      reader.link.onTurn(() => turns++)
+      reader.link.onConnectionChange(() => turns++)
       const seen = new Array<number>(shards).fill(0)
       for (let i = 0; i < shards; i++)
         reader.log.follow(

@@ -331,7 +331,7 @@ export class LogAppender implements Appender {
   }
 
   #remember({ shard, sequence, builder, queue, sending }: ShardOutbox, open: OpenSeries, released: readonly number[]): void {
-    if (open.isUntidy && !sending && queue.length === 0 && this.#options.isSettled!(shard)) open.tidy()
+    if (open.needsTidying && !sending && queue.length === 0 && this.#options.isSettled!(shard)) open.tidy()
     open.note({ sequence: sequence + 1, announced: builder.announced(), released })
   }
 

@@ -22,7 +22,7 @@ export class OpenSeries {
   }
 
   /** Whether the entries have grown enough since the last `tidy` that many may be for released series. */
-  get isUntidy(): boolean {
+  get needsTidying(): boolean {
     return this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
   }
 

@@ -31,7 +31,7 @@ export interface ShardOutbox {
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
   /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
-  readonly restingRefs: Readonly<{ sinceMs: number; refs: readonly number[] }>[]
+  readonly quarantinedRefs: Readonly<{ sinceMs: number; refs: readonly number[] }>[]
   /** Durable records that are not applied yet, by offset, in order. */
   readonly waiting: Map<number, RecordWaiter>
   /** Offset of the newest record that the log has confirmed. */
@@ -72,7 +72,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     sequence: 0,
     nextRef: 0,
     freeRefs: [],
-    restingRefs: [],
+    quarantinedRefs: [],
     waiting: new Map(),
     durable: 0,
     earlyAcks: new Map(),
@@ -93,17 +93,17 @@ const restMs = 900_000
 
 /** A ref for a new series. */
 export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>): number {
-  const { freeRefs, restingRefs } = outbox
+  const { freeRefs, quarantinedRefs } = outbox
   // the clock is read last, because that costs more than the rest of opening a series
-  while (freeRefs.length === 0 && restingRefs.length > 0 && clock.monotonicMs() - restingRefs[0]!.sinceMs > restMs)
-    appendAll(freeRefs, restingRefs.shift()!.refs)
+  while (freeRefs.length === 0 && quarantinedRefs.length > 0 && clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > restMs)
+    appendAll(freeRefs, quarantinedRefs.shift()!.refs)
   return freeRefs.pop() ?? outbox.nextRef++
 }
 
 /** Makes refs reusable, in a hive after a delay. Call it once the record that releases them is durable. */
-export function giveBackRefs({ open, freeRefs, restingRefs }: ShardOutbox, refs: readonly number[], nowMs: number): void {
+export function giveBackRefs({ open, freeRefs, quarantinedRefs }: ShardOutbox, refs: readonly number[], nowMs: number): void {
   if (open === null) appendAll(freeRefs, refs)
-  else if (refs.length > 0) restingRefs.push({ sinceMs: nowMs, refs })
+  else if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs })
 }
 
 /** Resolves appends whose samples are durable, without waiting until they are applied. */

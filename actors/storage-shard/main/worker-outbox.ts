@@ -35,7 +35,7 @@ export class WorkerOutbox {
   }
 
   /** Defers a record that no caller waits for. */
-  addLater(record: WorkerRecord): void {
+  defer(record: WorkerRecord): void {
     if (!this.#willHurry) {
       this.#willHurry = true
       this.#clock.after(waitMs, () => {

@@ -377,7 +377,7 @@ export class StorageWorkers {
   #forward(running: Running, shard: number, record: LogRecord): void {
     this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
     const replay = running.shards.get(shard)?.replay ?? null
-    if (replay === null && this.#options.others?.mayWait(shard) === true) running.outbox.addLater({ shard, ...record })
+    if (replay === null && this.#options.others?.mayWait(shard) === true) running.outbox.defer({ shard, ...record })
     else running.outbox.add({ shard, ...record }, replay !== null && record.offset < replay.end)
   }
 

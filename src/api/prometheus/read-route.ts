@@ -11,7 +11,7 @@ import {
 } from '../../../protocols/remote/read.ts'
 import { ByteWriter } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { Positions } from '../../base/places.ts'
+import { Semaphore } from '../../base/semaphore.ts'
 import { compareLabels, type Labels } from '../../model/labels.ts'
 import { plainError } from '../edge/envelope.ts'
 import { readBody } from '../edge/read-body.ts'
@@ -33,7 +33,7 @@ export function readRoute(edge: Edge): ApiRoute {
     'How long a remote read request spent waiting for the concurrency gate, including requests canceled while waiting.',
     [0.001, 0.01, 0.1, 1, 10, 60],
   )
-  const places = new Positions(options.remoteReadConcurrencyMax)
+  const places = new Semaphore(options.remoteReadConcurrencyMax)
   return {
     methods: ['POST'],
     readsOnly: true,

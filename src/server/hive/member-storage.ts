@@ -31,7 +31,7 @@ import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-b
 import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
 import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
 import { HintSender } from '../../../actors/hive/hint-sender.ts'
-import { Farewells } from '../../../actors/hive/farewells.ts'
+import { DepartedWriters } from '../../../actors/hive/departed-writers.ts'
 import { DataLossLogger } from '../../../actors/hive/data-loss-logger.ts'
 import { handOver } from '../../../actors/hive/hand-over.ts'
 import { HiveHolders } from '../../../actors/hive/hive-holders.ts'
@@ -107,7 +107,7 @@ export class MemberStorage implements HivePart {
   #fetcher: ReplicaFetcher | null = null
   #brought: BroughtBlocks | null = null
   #trimming: Trimming | null = null
-  #farewells: Farewells | null = null
+  #departedWriters: DepartedWriters | null = null
   #remoteWrite: HiveRemoteWrite | null = null
   /** Executes this node's part of an order. */
   obey: (order: AdminOrder) => Promise<void> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
@@ -325,7 +325,7 @@ export class MemberStorage implements HivePart {
         return needed === undefined ? [] : [[shard, needed]]
       })
     this.#trimming = new Trimming({ bus, clock, membership, log, needs })
-    this.#farewells = new Farewells({ membership, clock, send: (...record) => log.append(...record) })
+    this.#departedWriters = new DepartedWriters({ membership, clock, send: (...record) => log.append(...record) })
     return new HiveHolders({ membership, own, peers, clock })
   }
 
@@ -447,7 +447,7 @@ export class MemberStorage implements HivePart {
     this.#gone?.stop()
     this.#brought?.stop()
     this.#trimming?.stop()
-    this.#farewells?.stop()
+    this.#departedWriters?.stop()
     this.#acks.stop()
     this.horizon.stop()
     void this.#peers.close()

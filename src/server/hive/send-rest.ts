@@ -36,7 +36,7 @@ export async function sendRest({ flags, dataDirectory }: Settings, { config }: L
     flushDeadlineMs,
   })
   await remoteWrite.apply(config.remoteWrite, config.global.externalLabels)
-  for (const endMs = clock.monotonicMs() + flushDeadlineMs; !remoteWrite.isLevel && clock.monotonicMs() < endMs;) await clock.sleep(50)
-  if (!remoteWrite.isLevel) logger.error({}, 'samples that were not sent by remote write before this node founds a hive are dropped: the receiver does not accept them') // prettier-ignore
+  for (const endMs = clock.monotonicMs() + flushDeadlineMs; !remoteWrite.isCaughtUp && clock.monotonicMs() < endMs;) await clock.sleep(50)
+  if (!remoteWrite.isCaughtUp) logger.error({}, 'samples that were not sent by remote write before this node founds a hive are dropped: the receiver does not accept them') // prettier-ignore
   await remoteWrite.stop()
 }

@@ -30,7 +30,7 @@ function hive() {
       table,
       isPartitioned: false,
       isAlive: (node) => !world.away.has(node),
-      get hearingMs() {
+      get connectedForMs() {
         return clock.monotonicMs() - startMs
       },
     }

@@ -18,7 +18,7 @@ it('leaves a server that stays behind', async () => {
     unread: new Map(),
     portionRecordsMax: 256,
     payloadBytesMax: 1 << 20,
-    onTurn: () => () => {},
+    onConnectionChange: () => () => {},
     request: async () => ({ name: `c${++consumers}`, num_pending: 1 }),
     connection: {
       subscribe: (_, { callback }) => ((hear = callback), { unsubscribe: () => {}, getSubject: () => 'inbox' }),

@@ -183,7 +183,7 @@ it('open series are announced again as they were, before and after their list is
     const released = [...model.keys()].filter(() => rng.chance(0.2))
     for (const ref of released) model.delete(ref)
     open.note({ sequence, announced: builder.announced(), released })
-    if (open.isUntidy) {
+    if (open.needsTidying) {
       open.tidy()
       compactions++
     }

@@ -26,8 +26,8 @@ it('sends the records of a moment together, and in a replay 256 KiB at a time', 
 
 it('lets records that nobody needs wait for ten seconds, or until somebody needs their shard', async () => {
   const { box, clock, sent, record } = outbox()
-  box.addLater(record(0, 1))
-  box.addLater(record(1, 1))
+  box.defer(record(0, 1))
+  box.defer(record(1, 1))
   await clock.advance(9_000)
   expect([sent, box.newestWaiting(1)]).toEqual([[], 1])
   box.hurry(1)
@@ -39,13 +39,13 @@ it('lets records that nobody needs wait for ten seconds, or until somebody needs
 
 it('keeps the order of a shard, and sends early where much waits', async () => {
   const { box, clock, sent, record } = outbox()
-  box.addLater(record(0, 1))
-  box.addLater(record(1, 1))
+  box.defer(record(0, 1))
+  box.defer(record(1, 1))
   box.add(record(0, 2), false)
   await clock.settle()
   expect(sent).toEqual(['0:1 0:2'])
   box.forget(1)
-  for (const offset of [3, 4, 5]) box.addLater(record(0, offset, 2 << 20))
+  for (const offset of [3, 4, 5]) box.defer(record(0, offset, 2 << 20))
   expect(sent).toEqual(['0:1 0:2', '0:3 0:4 0:5'])
   await clock.advance(10_000)
   expect(sent).toHaveLength(2)

@@ -1,7 +1,7 @@
 // Looks up the addresses of names like Go: in /etc/hosts, then with DNS. DNS needs no thread, so names that nobody answers for do not delay others.
 // Names that DNS does not know are passed to the system (getaddrinfo also knows mDNS and the machine's own name). This needs a thread of libuv's small pool, which
 // the log also needs for writes and syncs, so only a few names are looked up at a time.
-import { Positions } from '../../../base/places.ts'
+import { Semaphore } from '../../../base/semaphore.ts'
 import { lookup as getAddresses } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
@@ -66,7 +66,7 @@ function lookupError(hostname: string, code: string, cause: unknown): Error {
   return Object.assign(new Error(`lookup ${hostname}: ${code}`, { cause }), { syscall: 'getaddrinfo', hostname, code })
 }
 
-const lookups = new Positions(systemLookupsMax)
+const lookups = new Semaphore(systemLookupsMax)
 
 function askSystem(host: string): Promise<readonly string[]> {
   return lookups.run(

@@ -59,7 +59,7 @@ function hive({
   const membership = {
     number: 1,
     table: { ...table, rows },
-    hearingMs: Infinity,
+    connectedForMs: Infinity,
     get isPartitioned() {
       return world.cutOff.has(1)
     },

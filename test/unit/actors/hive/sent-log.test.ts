@@ -84,5 +84,5 @@ it('makes records of the samples where those of the old log are gone, and goes o
     [first, null],
   ])
   expect(await read(second + 1)).toEqual(found.slice(1))
-  expect(sent.isMadeAnew(second)).toBe(true)
+  expect(sent.isRebuilt(second)).toBe(true)
 })

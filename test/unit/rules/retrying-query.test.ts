@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { patientQuery } from '../../../actors/rule-group/patient-query.ts'
+import { retryingQuery } from '../../../actors/rule-group/retrying-query.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
@@ -7,7 +7,7 @@ it('rules of a hive wait for whoever has the samples, all of them together for 2
   const clock = simulatedClock(0)
   let code = 'UNAVAILABLE'
   let awayUntilMs = 10_000
-  const query = patientQuery(async (_, timeMs) => {
+  const query = retryingQuery(async (_, timeMs) => {
     if (clock.monotonicMs() < awayUntilMs) throw new PromhiveError(code, 'nobody is there')
     return { labels: [], values: Float64Array.of(timeMs), warnings: [] }
   }, clock)

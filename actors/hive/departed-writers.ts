@@ -7,19 +7,19 @@ import type { Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 
-export type FarewellsDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
+export type DepartedWritersDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 
 const pollEveryMs = 60_000
 const unresponsiveMsMin = 6 * 3_600_000
 
-export class Farewells {
-  readonly #deps: FarewellsDependencies
+export class DepartedWriters {
+  readonly #deps: DepartedWritersDependencies
   /** By removed node: the wall time at which it was first seen to be down. */
   readonly #unresponsive = new Map<number, number>()
   readonly #done = new Set<number>()
   #timer: Timer
 
-  constructor(deps: FarewellsDependencies) {
+  constructor(deps: DepartedWritersDependencies) {
     this.#deps = deps
     this.#timer = this.#later()
   }

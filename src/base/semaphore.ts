@@ -1,15 +1,15 @@
 import type { Cancellation } from './cancel.ts'
 import { PromhiveError } from './errors.ts'
 
-/** A semaphore: limits the number of simultaneous tasks. The others wait in the order in which they asked. */
-export class Positions {
+/** Limits the number of simultaneous tasks. The others wait in the order in which they asked. */
+export class Semaphore {
   #free: number
   readonly #waiting: (() => void)[] = []
-  constructor(places: number) {
-    this.#free = places
+  constructor(permits: number) {
+    this.#free = permits
   }
 
-  /** Resolves to a function that releases the place. It may be called more than once. Rejects if `signal` fires first. */
+  /** Resolves to a function that releases the permit. It may be called more than once. Rejects if `signal` fires first. */
   async take(signal?: Cancellation): Promise<() => void> {
     if (this.#free > 0) this.#free--
     else await this.#wait(signal)

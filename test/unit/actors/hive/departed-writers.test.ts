@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
-import { Farewells } from '../../../../actors/hive/farewells.ts'
+import { DepartedWriters } from '../../../../actors/hive/departed-writers.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
 it('ends the lives of nodes that have left and are unresponsive for hours', async () => {
@@ -17,7 +17,7 @@ it('ends the lives of nodes that have left and are unresponsive for hours', asyn
     sent.push({ shard, samples: decodeWriteBatch(record).length, ...id })
     return { kind: answer }
   }
-  const farewells = new Farewells({ membership, send, clock })
+  const departedWriters = new DepartedWriters({ membership, send, clock })
   await clock.advance(6 * 3_600_000)
   expect(sent).toEqual([])
   await clock.advance(60_000)
@@ -26,5 +26,5 @@ it('ends the lives of nodes that have left and are unresponsive for hours', asyn
   await clock.advance(600_000)
   const publisher = 2 * publisherEpochs + startMs / 1000 + 60
   expect(sent.slice(1)).toEqual([0, 1].map((shard) => ({ shard, samples: 0, publisher, sequence: 1 })))
-  farewells.stop()
+  departedWriters.stop()
 })

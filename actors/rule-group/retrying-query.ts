@@ -9,7 +9,7 @@ const patienceMs = 20_000
 const againMs = 500
 
 /** @param isWhole also retries if the result is partial, and returns the partial result when the time is up. */
-export function patientQuery(query: QueryFunction, clock: Clock, isWhole = false): QueryFunction {
+export function retryingQuery(query: QueryFunction, clock: Clock, isWhole = false): QueryFunction {
   /** Shared by all rules: those of a group run one after the other, and must not each wait for the whole time. */
   let failingSinceMs = Infinity
   return async (expr, timeMs, signal, origin) => {
