@@ -35,7 +35,7 @@ function startShell(home) {
   const env = { ...process.env, HOME: home, PATH: `${home}:${dirname(node)}:${process.env['PATH']}`, no_proxy: '127.0.0.1' }
   // In a process group of its own, so that its background jobs can be ended with it
   const shell = spawn('bash', ['-O', 'expand_aliases'], { cwd: root, env, detached: true, stdio: ['pipe', 'pipe', 'ignore'] })
-  onTestFinished(() => void process.kill(-shell.pid, 'SIGKILL'))
+  onTestFinished(() => void process.kill(-shell.pid!, 'SIGKILL'))
   let output = ''
   shell.stdout.setEncoding('utf8').on('data', (text) => (output += text))
   shell.stdin.write(`exec 2>&1; trap 'echo "[failed]"' ERR\n`)
