@@ -1,4 +1,5 @@
-// A sequence of messages, each preceded by its length as a varint: Alertmanager keeps its state in files and sends it in this form (Go's protodelim).
+// A sequence of messages, each preceded by its length as a varint:
+// Alertmanager keeps its state in files and sends it in this form (Go's protodelim).
 import protobuf from 'protobufjs'
 
 /** The largest message that Go's protodelim accepts. */
@@ -11,7 +12,10 @@ export type Delimited = Readonly<{
   message: Uint8Array
 }>
 
-/** Finds the messages without decoding them. @returns the end of the last complete one; the bytes after it are an incomplete message or damaged. */
+/**
+ * Finds the messages without decoding them.
+ * @returns the end of the last complete one; the bytes after it are an incomplete message or damaged.
+ */
 export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => void): number {
   const reader = new protobuf.Reader(bytes)
   let start = 0

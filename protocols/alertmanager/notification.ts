@@ -7,7 +7,10 @@ import { nsToTimestamp, timestampMessage, timestampToNs, type Timestamp } from '
 /** One integration of a receiver: the `index`th of its kind. Peers must write the same values to recognize each other's notifications. */
 export type NotifiedReceiver = Readonly<{ groupName: string; integration: string; index: number }>
 
-/** What an integration keeps from one notification to the next, such as the id of the message to update. Integers are bigint, to distinguish 1 from 1.0. */
+/**
+ * What an integration keeps from one notification to the next, such as the id of the message to update.
+ * Integers are bigint, to distinguish 1 from 1.0.
+ */
 export type ReceiverData = Readonly<Record<string, string | number | bigint>>
 
 /** The last notification of a group to a receiver. */

@@ -18,7 +18,9 @@ export type Silence = Readonly<{
   annotations: Readonly<Record<string, string>>
 }>
 
-/** A silence with the fields that only peers need. Times are nanoseconds; the times in `silence` are the same, rounded down to milliseconds. */
+/**
+ * A silence with the fields that only peers need. Times are nanoseconds; the times in `silence` are the same, rounded down to milliseconds.
+ */
 export type MeshSilence = Readonly<{
   silence: Silence
   startsAtNs: bigint

@@ -1,5 +1,6 @@
-// Reads the series that a write batch announces; write-batch.ts describes the format. The reader is a cursor, not a loop with a callback: a thousand targets that begin at once
-// announce their series in the first seconds of a process, and V8 would compile such a loop again and again, each time with the whole path of a new series inside.
+// Reads the series that a write batch announces; write-batch.ts describes the format.
+// The reader is a cursor, not a loop with a callback: a thousand targets that begin at once announce their series in the first seconds of a
+// process, and V8 would compile such a loop again and again, each time with the whole path of a new series inside.
 import { copyRange, viewOf } from '../../src/base/byte-ranges.ts'
 import { ByteReader } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
@@ -70,7 +71,10 @@ export class AnnouncementReader {
   }
 }
 
-/** Calls `each` for every announced ref, with its label bytes, which are only valid during the call, and the creation time of its series, 0 = not known. */
+/**
+ * Calls `each` for every announced ref, with its label bytes, which are only valid during the call, and the creation time of its series,
+ * 0 = not known.
+ */
 export function readAnnouncements(
   announcements: Announcements,
   each: (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number) => void,

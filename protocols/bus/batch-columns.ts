@@ -1,7 +1,10 @@
-// The compact format of a write batch's columns: a scrape's sample takes three to nine bytes instead of twenty, which must be checked, written and stored.
+// The compact format of a write batch's columns: a scrape's sample takes three to nine bytes instead of twenty, which must be checked,
+// written and stored.
 //
-//   runs     a column of integers as arithmetic sequences: uvarint count, varint (first − last of the previous run), and varint step if count > 1.
-//            The refs of a scrape are one run, because they were assigned in succession; so are its times, and those of a series in a backfill.
+//   runs     a column of integers as arithmetic sequences: uvarint count, varint (first − last of the previous run),
+//            and varint step if count > 1.
+//            The refs of a scrape are one run, because they were assigned in succession; so are its times,
+//            and those of a series in a backfill.
 //   values   a tag of four bits per value, two in a byte, then the data that the tags require (little-endian, integers signed):
 //
 //     0       the same bits as the previous value (0.0 at the start)
@@ -194,7 +197,10 @@ function hundredthsOf(value: number): number {
   return hundredths <= wholeMax && hundredths >= -wholeMax ? hundredths : 0
 }
 
-/** Fills values[0, n) from bytes[at, end); `bits` is the same memory as `values`. Throws PromhiveError STORAGE_CORRUPT if these are not exactly n values. */
+/**
+ * Fills values[0, n) from bytes[at, end); `bits` is the same memory as `values`.
+ * Throws PromhiveError STORAGE_CORRUPT if these are not exactly n values.
+ */
 export function unpackValues(bytes: Uint8Array, from: number, end: number, values: Float64Array, bits: Uint32Array, n: number): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const tagBytes = (n + 1) >> 1

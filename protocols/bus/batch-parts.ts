@@ -10,7 +10,10 @@ export type BatchExemplar = Readonly<{ ref: number; labels: readonly string[]; v
 /** Samples of matching series within [startMs, endMs] are deleted. */
 export type BatchDeletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
 
-/** A decoded batch. The columns are views: of the record, or of the BatchColumns it was decoded into, and then only valid until those are used again. */
+/**
+ * A decoded batch. The columns are views: of the record, or of the BatchColumns it was decoded into,
+ * and then only valid until those are used again.
+ */
 export type WriteBatch = Readonly<{
   appendedMs: number
   /** How far samples may be behind the newest one; 0 to reject late ones. Part of the record, so that every reader decides equally. */
@@ -32,7 +35,10 @@ export type WriteBatch = Readonly<{
   /** Writes all stale series to separate blocks and removes them from the head. */
   cutStaleSeries: boolean
 }>
-/** `frontCoded`: text that an announcement shares with the previous one is not repeated. `dated`: each contains the creation time of its series. */
+/**
+ * `frontCoded`: text that an announcement shares with the previous one is not repeated.
+ * `dated`: each contains the creation time of its series.
+ */
 export type Announcements = Readonly<{ bytes: Uint8Array; frontCoded: boolean; dated: boolean }>
 
 const nothing = new Uint8Array(0)

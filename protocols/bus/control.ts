@@ -2,7 +2,8 @@
 //
 //   subject   node.‹node name›.‹channel›          body   the channel's request; the reply contains its response
 //
-// Requests and responses are plain data. Channels that assign work to a node use types of the parts that do this work, and are defined next to them.
+// Requests and responses are plain data. Channels that assign work to a node use types of the parts that do this work,
+// and are defined next to them.
 import type {
   ActiveTarget,
   AlertmanagerUrls,
@@ -35,7 +36,8 @@ export type TargetAddress = Readonly<{ scrapePool: string; scrapeUrl: string }>
 /** `file` '' stands for any; its folder does not count, because nodes may keep their files in different ones. */
 export type RuleGroupAddress = Readonly<{ file: string; name: string }>
 /**
- * An order to pause targets or a rule group. `of`: their scrape pool, or the name of the group. `one`: the URL of a target or the name of the group's file; '' stands for any.
+ * An order to pause targets or a rule group. `of`: their scrape pool, or the name of the group.
+ * `one`: the URL of a target or the name of the group's file; '' stands for any.
  * An order whose `untilMs` has passed ends a pause.
  */
 export type Pause = Readonly<{ kind: 'target' | 'group'; of: string; one: string; untilMs: number; orderedMs: number }>

@@ -1,4 +1,5 @@
-// What status pages show of targets, rules and alerts: plain data, as nodes answer it over the Bus. Times and durations in ms; time 0 = never or not set.
+// What status pages show of targets, rules and alerts: plain data, as nodes answer it over the Bus.
+// Times and durations in ms; time 0 = never or not set.
 import type { Labels } from '../../src/model/labels.ts'
 import type { Metadata, MetricType } from '../../src/model/metadata.ts'
 

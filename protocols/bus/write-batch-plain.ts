@@ -1,4 +1,5 @@
-// Write batches of the first version, which old logs may still contain: plain columns, aligned to multiples of 8 so that typed arrays can be views of the record.
+// Write batches of the first version, which old logs may still contain: plain columns,
+// aligned to multiples of 8 so that typed arrays can be views of the record.
 //
 //   ┌ header 48 B ┬ out-of-order window f64, if flag 2 is set ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┐
 //
@@ -20,7 +21,9 @@ export function isPlainBatch(record: Uint8Array): boolean {
   return record.length >= headerBytes && new DataView(record.buffer, record.byteOffset).getUint32(0, true) === magic
 }
 
-/** Reads a batch as views of the record, which is copied only if it does not start at a multiple of 8. Throws PromhiveError STORAGE_CORRUPT. */
+/**
+ * Reads a batch as views of the record, which is copied only if it does not start at a multiple of 8. Throws PromhiveError STORAGE_CORRUPT.
+ */
 export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
   const record = bytes.byteOffset % 8 === 0 ? bytes : bytes.slice()
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)

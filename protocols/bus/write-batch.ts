@@ -8,8 +8,9 @@
 //           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
 //   values, times, refs   packed, see batch-columns.ts
 //   released refs the publisher will not use again until it announces them again
-//   announcements  of series: varint ref − (previous ref + 1), if dated varint creation − previous creation (µs), uvarint a, uvarint b, uvarint length, bytes: canonical label bytes of which the first a and
-//                  the last b are those of the previous announcement. A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
+//   announcements  of series: varint ref − (previous ref + 1), if dated varint creation − previous creation (µs), uvarint a, uvarint b,
+//                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
+//                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
 //   histograms, exemplars, deletions: msgpack arrays, because they are rare
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
@@ -34,7 +35,10 @@ const cutsStaleSeries = 4
 const announcementsAreDated = 8
 const isSpooled = 16
 const checksClock = 32
-/** Sizes in msgpack, which repeats the names of all fields: of a histogram without its lists, of a span, and of any other item without its texts. */
+/**
+ * Sizes in msgpack, which repeats the names of all fields: of a histogram without its lists, of a span,
+ * and of any other item without its texts.
+ */
 const histogramBytes = 280
 const spanBytes = 25
 const itemBytes = 70
@@ -72,7 +76,10 @@ export function wasSpooled(record: Uint8Array): boolean {
   return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & isSpooled) !== 0
 }
 
-/** Asks the shard to compare its newest sample with the record's time, and to rewind if it is far ahead. Versions without rewinding ignore the flag. */
+/**
+ * Asks the shard to compare its newest sample with the record's time, and to rewind if it is far ahead.
+ * Versions without rewinding ignore the flag.
+ */
 export function markClockCheck(record: Uint8Array): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   view.setUint32(4, view.getUint32(4, true) | checksClock, true)
@@ -179,8 +186,8 @@ export class WriteBatchBuilder {
     this.#released.push(ref)
   }
   /**
-   * Whether the next record releases refs. A record with samples leaves this to the one after it, because it may be applied twice, and its samples then need
-   * their refs again.
+   * Whether the next record releases refs. A record with samples leaves this to the one after it, because it may be applied twice, and its
+   * samples then need their refs again.
    */
   get releasesNow(): boolean {
     return this.length === 0 && this.#histograms.length === 0
@@ -251,7 +258,10 @@ export class WriteBatchBuilder {
     this.#clearAnnouncements()
     return { bytes, frontCoded: true, dated: true }
   }
-  /** Takes over the announcements and releases of a batch that was not stored: later samples need them. They go before those in this builder. */
+  /**
+   * Takes over the announcements and releases of a batch that was not stored: later samples need them.
+   * They go before those in this builder.
+   */
   carryOver(failed: WriteBatch): void {
     const later = this.takeAnnouncements()
     const again = (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number): void =>
@@ -276,7 +286,10 @@ export class WriteBatchBuilder {
     if (this.#starts !== null) this.#starts = growTo(this.#starts, size)
   }
 
-  /** Returns the record in a new buffer, which the caller may transfer. The builder is empty afterwards, except for refs that later records release. */
+  /**
+   * Returns the record in a new buffer, which the caller may transfer.
+   * The builder is empty afterwards, except for refs that later records release.
+   */
   encode(appendedMs: number, outOfOrderWindowMs = 0): Uint8Array {
     const n = this.length
     packing.length = 0
@@ -350,7 +363,8 @@ function bytesOf(column: Float64Array | Uint32Array, n: number): Uint8Array {
 /**
  * Reads a record.
  * @param columns receives the samples; without it, the batch has its own memory.
- * Throws PromhiveError STORAGE_CORRUPT if the lengths are inconsistent. The log's checksum has confirmed the bytes, so this means a bug, or that another program wrote them.
+ * Throws PromhiveError STORAGE_CORRUPT if the lengths are inconsistent. The log's checksum has confirmed the bytes, so this means a bug, or
+ * that another program wrote them.
  */
 export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns()): WriteBatch {
   if (isPlainBatch(record)) return decodePlainBatch(record)

@@ -12,7 +12,9 @@ export type TypeEntry = Readonly<{ kind: 'type'; family: string; type: MetricTyp
 export type HelpEntry = Readonly<{ kind: 'help'; family: string; help: string }>
 export type UnitEntry = Readonly<{ kind: 'unit'; family: string; unit: string }>
 type SeriesEntry = Readonly<{
-  /** Equal exactly if Prometheus treats two lines as the same exposed series: the series' bytes in text formats, the label set in protobuf. */
+  /**
+   * Equal exactly if Prometheus treats two lines as the same exposed series: the series' bytes in text formats, the label set in protobuf.
+   */
   key: string
   /** As exposed, sorted by name. Names may be duplicate and values empty: the caller handles both (SampleLabels in src/scrape). */
   labels: Labels
@@ -30,7 +32,10 @@ export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number 
 export type ReadOptions = Readonly<{
   /** Protobuf only: reads the native parts of histograms; without this, every histogram is a classic one. */
   nativeHistograms: boolean
-  /** For protobuf: also reads the classic series of a histogram with native parts. When converting: keeps the classic series beside the converted histogram. */
+  /**
+   * For protobuf: also reads the classic series of a histogram with native parts.
+   * When converting: keeps the classic series beside the converted histogram.
+   */
   keepClassic: boolean
   /** Converts classic histograms to native ones with custom buckets. */
   convertClassic: boolean
@@ -47,7 +52,10 @@ export const plainReading: ReadOptions = {
   typeAndUnitLabels: false,
 }
 
-/** All entries of a text or OpenMetrics body. If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with line and offset. */
+/**
+ * All entries of a text or OpenMetrics body. If the body is invalid, yields the entries before the problem, then throws PromhiveError
+ * SCRAPE with line and offset.
+ */
 export function* readTextEntries(body: Uint8Array, dialect: Dialect, options: ReadOptions): Generator<MetricEntry> {
   const entries = plainTextEntries(body, dialect, options.typeAndUnitLabels)
   yield* options.startTimes && dialect === 'openmetrics' ? withStartTimes(entries) : entries
@@ -105,7 +113,8 @@ export function readFamily(reader: LineReader): string {
 }
 
 /**
- * The labels of the current series, sorted, none dropped. `le` of histograms and `quantile` of summaries are formatted as in OpenMetrics, so that a bound gives the same series in every format.
+ * The labels of the current series, sorted, none dropped. `le` of histograms and `quantile` of summaries are formatted as in OpenMetrics,
+ * so that a bound gives the same series in every format.
  * @param unit if not null, adds `__type__` and `__unit__` labels and drops those of the exposition.
  */
 export function readLabels(reader: LineReader, type: MetricType, unit: string | null): Labels {
@@ -162,7 +171,8 @@ export function readExemplar(reader: LineReader): Exemplar {
 const familyEntriesMax = 100_000
 
 /**
- * `_created` lines of counters, summaries and histograms become the start time of the series with the same name and labels (except `le` and `quantile`).
+ * `_created` lines of counters, summaries and histograms become the start time of the series with the same name and labels (except `le` and
+ * `quantile`).
  * They follow the samples that they belong to, so a family's entries are held back until its end.
  */
 function* withStartTimes(entries: Iterable<MetricEntry>): Generator<MetricEntry> {

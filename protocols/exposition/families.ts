@@ -1,5 +1,5 @@
-// Metric families that client libraries push: read from text or protobuf, stored, and written in either format. A metric is stored as the bytes of
-// its protobuf message without the labels, so that fields of newer clients are kept.
+// Metric families that client libraries push: read from text or protobuf, stored, and written in either format.
+// A metric is stored as the bytes of its protobuf message without the labels, so that fields of newer clients are kept.
 import protobuf from 'protobufjs/minimal.js'
 import type { Writer } from 'protobufjs'
 import { utf8Bytes } from '../../src/base/bytes.ts'

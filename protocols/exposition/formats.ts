@@ -37,7 +37,8 @@ export function acceptHeader(protocols: readonly ProtocolName[], scheme: string)
 }
 
 /**
- * The format that the Content-Type gives. Throws PromhiveError SCRAPE if the header is missing, invalid or unknown and there is no fallback.
+ * The format that the Content-Type gives. Throws PromhiveError SCRAPE if the header is missing,
+ * invalid or unknown and there is no fallback.
  * @param contentType '' if the header is missing.  fallback: '' = none.  hasOpenMetrics2: --enable-feature=openmetrics2.
  */
 export function formatOf(contentType: string, fallback: ProtocolName | '', hasOpenMetrics2 = false): ExpositionFormat {

@@ -1,5 +1,5 @@
-// Reads expositions entry by entry and accepts exactly what Prometheus' scrape parser accepts: text 0.0.4 and 1.0.0 (one grammar, with quoted names
-// in both) and OpenMetrics 1.0.0 / 0.0.1. An entry is a line, or several lines if a quoted string contains line feeds.
+// Reads expositions entry by entry and accepts exactly what Prometheus' scrape parser accepts: text 0.0.4 and 1.0.0 (one grammar, with
+// quoted names in both) and OpenMetrics 1.0.0 / 0.0.1. An entry is a line, or several lines if a quoted string contains line feeds.
 //
 //   http_requests_total{code="200"} 1027 1395066363000 # {trace="a"} 1 2
 //   └── start          prefixEnd ──┘└── blank, value, time, exemplar: the tail

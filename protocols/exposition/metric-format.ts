@@ -40,7 +40,10 @@ export function negotiate(accept: string): MetricFormat {
   return { kind: 'text', contentType: `text/plain; version=0.0.4; charset=utf-8; escaping=${escaping}`, escaping }
 }
 
-/** `name{a="b"}` in the text formats; names outside the legacy alphabet are quoted and inside the braces. `pairs`: name, value, name, value, … */
+/**
+ * `name{a="b"}` in the text formats; names outside the legacy alphabet are quoted and inside the braces.
+ * `pairs`: name, value, name, value, …
+ */
 export function seriesText(name: string, pairs: readonly string[]): string {
   const legacy = isLegacyMetricName(name)
   if (legacy && pairs.length === 0) return name

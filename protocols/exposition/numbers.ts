@@ -6,7 +6,8 @@ const exactPowers = Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`)
 
 /**
  * Reads a number at `position` into `out[index]`: sign, digits with an optional point, an exponent. If the digits form an integer below
- * 2^53 and a double represents the power of ten exactly, one operation gives the correctly rounded result (Clinger 1990), and nothing is allocated.
+ * 2^53 and a double represents the power of ten exactly, one operation gives the correctly rounded result (Clinger 1990),
+ * and nothing is allocated.
  * @returns the offset after the number, or −1 if it has another form: then `parseNumber` decides. The bytes must end with a non-digit.
  */
 export function readSimpleNumber(bytes: Uint8Array, position: number, out: Float64Array, index: number): number {

@@ -1,5 +1,6 @@
-// The part of OpenMetrics 2.0 that Prometheus reads: a histogram or a summary is one line, whose value has fields. Classic ones are converted to the series
-// of the other formats. Source: prometheus model/textparse/openmetrics2parse.go; https://prometheus.io/docs/specs/om/open_metrics_spec_2_0/
+// The part of OpenMetrics 2.0 that Prometheus reads: a histogram or a summary is one line, whose value has fields.
+// Classic ones are converted to the series of the other formats. Source: prometheus model/textparse/openmetrics2parse.go;
+// https://prometheus.io/docs/specs/om/open_metrics_spec_2_0/
 //
 //   wait_seconds{job="a"} {count:3,sum:4.5,bucket:[1:2,+Inf:3]} 1700000000 st@1690000000 # {trace="x"} 0.5 1700000000
 import { PromhiveError } from '../../src/base/errors.ts'

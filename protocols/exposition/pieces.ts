@@ -16,7 +16,8 @@ export const textOf = (bytes: Uint8Array): TextSource => ({
 })
 
 /**
- * Like `readTextEntries` without options. Throws PromhiveError SCRAPE with line and offset in the whole text, also if an entry is longer than `pieceBytes`.
+ * Like `readTextEntries` without options. Throws PromhiveError SCRAPE with line and offset in the whole text,
+ * also if an entry is longer than `pieceBytes`.
  */
 export function* readTextPieces(source: TextSource, pieceBytes: number): Generator<MetricEntry> {
   const size = source.size()

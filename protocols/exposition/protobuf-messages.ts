@@ -207,7 +207,10 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage): Hist
   return out
 }
 
-/** Reads one field of the positive or negative buckets. @param tag the tag of the field for negative buckets; field numbers for positive ones are three higher. */
+/**
+ * Reads one field of the positive or negative buckets.
+ * @param tag the tag of the field for negative buckets; field numbers for positive ones are three higher.
+ */
 function readNativeBuckets(reader: Reader, tag: number, end: number, spans: Span[], deltas: number[], counts: number[]): void {
   if (tag === 74) spans.push(readSpan(reader, messageEnd(reader, end)))
   else if (tag <= 82) readDeltas(reader, tag, end, deltas)

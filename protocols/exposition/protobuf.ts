@@ -1,5 +1,5 @@
-// The delimited protobuf exposition: io.prometheus.client.MetricFamily messages, each preceded by its length as a varint. They are read field by field;
-// labels become strings only for series whose labels a caller asks for.
+// The delimited protobuf exposition: io.prometheus.client.MetricFamily messages, each preceded by its length as a varint.
+// They are read field by field; labels become strings only for series whose labels a caller asks for.
 // Source: prometheus client_model metrics.proto; model/textparse/protobufparse.go for the conversion to series.
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
@@ -26,7 +26,9 @@ import {
 const wireTypes = ['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gaugehistogram'] as const
 type WireType = (typeof wireTypes)[number]
 
-/** All entries of a body. If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with the offset. */
+/**
+ * All entries of a body. If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with the offset.
+ */
 export function* readProtobufEntries(body: Uint8Array, options: ReadOptions): Generator<MetricEntry> {
   const reader = protobuf.Reader.create(body)
   const family = new Family(options)
@@ -262,7 +264,10 @@ class ProtobufHistogram extends SeriesBase implements HistogramEntry {
 
 // ---- native histograms ----
 
-/** Whether a histogram is native. It is classic if it has no span, no zero threshold and no zero count. A native histogram without observations has a span of length 0. */
+/**
+ * Whether a histogram is native. It is classic if it has no span, no zero threshold and no zero count.
+ * A native histogram without observations has a span of length 0.
+ */
 function isNative(histogram: HistogramMessage): boolean {
   const { positiveSpans, negativeSpans, zeroThreshold, zeroCount, zeroCountFloat } = histogram
   return positiveSpans.length > 0 || negativeSpans.length > 0 || zeroThreshold > 0 || zeroCount > 0 || zeroCountFloat > 0

@@ -1,4 +1,5 @@
-// Checks the text format as strictly as client libraries read it, for `promhive tool check metrics`: a scrape accepts repeated metadata and labels.
+// Checks the text format as strictly as client libraries read it, for `promhive tool check metrics`:
+// a scrape accepts repeated metadata and labels.
 // The scrape's parser has read the lines before and accepted them. Source: prometheus/common expfmt/text_parse.go.
 import { hiddenCharacter } from '../../src/base/hidden-characters.ts'
 import { isLegacyLabelName, isLegacyMetricName } from '../../src/model/labels.ts'
@@ -104,7 +105,9 @@ function isHistogram({ type }: Family): boolean {
   return type === 'histogram' || type === 'gaugehistogram'
 }
 
-/** Reads names as written, with their values. The name of the metric has no value. Returns a text if there is a problem: its description. */
+/**
+ * Reads names as written, with their values. The name of the metric has no value. Returns a text if there is a problem: its description.
+ */
 function readLabels(line: string, from: number): [name: string, value: string | undefined][] | string {
   const labels: [string, string | undefined][] = []
   label.lastIndex = from

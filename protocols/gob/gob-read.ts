@@ -1,4 +1,5 @@
-// Reads the part of Go's encoding/gob that files of Go programs use: a stream describes its types, then contains one value. Source: pkg.go.dev/encoding/gob.
+// Reads the part of Go's encoding/gob that files of Go programs use: a stream describes its types, then contains one value.
+// Source: pkg.go.dev/encoding/gob.
 //
 //   stream   (length, type id < 0, wire type)… (length, type id, value)
 //   uint     one byte below 128, else the negated number of bytes, then these bytes, big-endian

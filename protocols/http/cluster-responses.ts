@@ -27,7 +27,10 @@ export type ReplicaStatus = Readonly<{
   bytesFetched: number
   bytesAll: number
 }>
-/** Lost samples between two times (RFC 3339): the number of shards, and the least number of records, 0 if unknown. `from` is null if all earlier samples are lost. */
+/**
+ * Lost samples between two times (RFC 3339): the number of shards, and the least number of records, 0 if unknown.
+ * `from` is null if all earlier samples are lost.
+ */
 export type GoneStatus = Readonly<{ records: number; shards: number; from: string | null; until: string }>
 export type ClusterStatus = Readonly<{
   hive: string

@@ -1,6 +1,9 @@
 // The response of /api/v1/status/monitors.
 
-/** `used`: it is scraped or evaluated. `rejected`: it is invalid. `unselected`: the selectors exclude it. `waiting`: a Secret is still being read. */
+/**
+ * `used`: it is scraped or evaluated. `rejected`: it is invalid. `unselected`: the selectors exclude it.
+ * `waiting`: a Secret is still being read.
+ */
 export type MonitorState = 'used' | 'rejected' | 'unselected' | 'waiting'
 
 export type MonitorStatus = Readonly<{

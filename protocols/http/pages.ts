@@ -1,4 +1,5 @@
-// The pages of the web application, a line for each. Its name is the last part of the address, and the name of the file in src/ui/pages/ that shows it.
+// The pages of the web application, a line for each.
+// Its name is the last part of the address, and the name of the file in src/ui/pages/ that shows it.
 
 export type Page = Readonly<{
   title: string

@@ -160,7 +160,10 @@ export type TsdbStatusData = Readonly<{
 export type FeaturesData = Readonly<Record<string, Readonly<Record<string, boolean>>>>
 export type NotificationData = Readonly<{ text: string; date: string; active: boolean }>
 
-/** The response of /api/promhive/discovered: for each scrape pool, the number of targets that match the search. Pools without matches are omitted. */
+/**
+ * The response of /api/promhive/discovered: for each scrape pool, the number of targets that match the search.
+ * Pools without matches are omitted.
+ */
 export type DiscoveredCounts = Readonly<Record<string, Readonly<{ kept: number; dropped: number }>>>
 
 /** The response of /api/promhive/alert_counts. */

@@ -1,4 +1,5 @@
-// The response of /api/promhive/query_parts: an expression, divided into the parts from which it is calculated. Each part's text is an expression that can be queried.
+// The response of /api/promhive/query_parts: an expression, divided into the parts from which it is calculated.
+// Each part's text is an expression that can be queried.
 
 export type QueryPart = Readonly<{
   /** The part as a complete expression. */

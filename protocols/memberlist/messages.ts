@@ -41,7 +41,9 @@ export const types = {
   label: 244,
 } as const // prettier-ignore
 
-/** Protocol versions: minimum, maximum and current version of memberlist, then of the messages of its user. Alertmanagers require all six. */
+/**
+ * Protocol versions: minimum, maximum and current version of memberlist, then of the messages of its user. Alertmanagers require all six.
+ */
 export const versions = Uint8Array.of(1, 5, 2, 0, 0, 0)
 /** The largest state that peers exchange. */
 export const stateBytesMax = 20 << 20

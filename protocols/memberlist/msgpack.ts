@@ -1,5 +1,5 @@
-// The part of MessagePack that memberlist uses: maps of named fields. Its encoder writes both texts and bytes in the old "raw" form, so both are
-// read as bytes, and the readers of text fields decode them.
+// The part of MessagePack that memberlist uses: maps of named fields. Its encoder writes both texts and bytes in the old "raw" form, so
+// both are read as bytes, and the readers of text fields decode them.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { utf8Bytes, type ByteWriter } from '../../src/base/bytes.ts'
 

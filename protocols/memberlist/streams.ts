@@ -1,5 +1,5 @@
-// Streams of memberlist: one message, for some an answer, then the end. The length is not sent first, so a message is decoded again whenever
-// more bytes have arrived, until it is complete.
+// Streams of memberlist: one message, for some an answer, then the end. The length is not sent first, so a message is decoded again
+// whenever more bytes have arrived, until it is complete.
 //
 //   push-pull 6 · fields: Nodes, UserStateLen, Join · fields of each node · state of the user          answered by the same
 //   user      8 · fields: UserMsgLen · data

@@ -1,5 +1,5 @@
-// Decodes metrics of OpenTelemetry into columns. A series is found by the bytes that describe it in the message; its labels are created only when
-// the series is new.
+// Decodes metrics of OpenTelemetry into columns. A series is found by the bytes that describe it in the message; its labels are created
+// only when the series is new.
 //
 //   metric    1 name   3 unit   5 gauge | 7 sum | 9 histogram | 10 exponential | 11 summary  { 1 points*   2 temporality   3 monotonic }
 //   key       scope <number> │ kind of metric │ name │ unit │ attributes … 0 │ kind of series of a histogram or summary │ bound
@@ -76,7 +76,9 @@ export class OtlpDecoder extends WriteDecoder {
   /** Where the search for the metric's next data point begins. */
   #dataAt = 0
   #hasPoints = false
-  /** Lengths of the beginning of the key that all data points of the metric share, and of the part that the series of a data point share. */
+  /**
+   * Lengths of the beginning of the key that all data points of the metric share, and of the part that the series of a data point share.
+   */
   #prefixLength = 0
   #keyLength = 0
   /** The current data point. */
@@ -372,7 +374,9 @@ export class OtlpDecoder extends WriteDecoder {
     return this.openBytes(labels, key.bytes, key.view, 0, key.length)
   }
 
-  /** Writes target_info of a resource at its first sample, at its last one, and often enough between them that queries always find a sample. */
+  /**
+   * Writes target_info of a resource at its first sample, at its last one, and often enough between them that queries always find a sample.
+   */
   #addTargetInfo(): void {
     const key = this.#key
     this.naming.beginInfoKey(key)

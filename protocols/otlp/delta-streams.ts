@@ -34,7 +34,10 @@ export class DeltaStreams {
     }
   }
 
-  /** Adds a delta to its stream. Returns the total and its start time, or null if the delta is dropped because it is older than the last one or there are too many streams. */
+  /**
+   * Adds a delta to its stream. Returns the total and its start time, or null if the delta is dropped because it is older than the last one
+   * or there are too many streams.
+   */
   advance<T>(
     key: string,
     point: Readonly<{ startMs: number; timeMs: number }>,

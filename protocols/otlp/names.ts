@@ -1,5 +1,5 @@
-// Converts OpenTelemetry's names of metrics and labels to the same names as Prometheus does. Source: prometheus/otlptranslator and OpenTelemetry's
-// specification "Prometheus and OpenMetrics Compatibility".
+// Converts OpenTelemetry's names of metrics and labels to the same names as Prometheus does.
+// Source: prometheus/otlptranslator and OpenTelemetry's specification "Prometheus and OpenMetrics Compatibility".
 //
 //                                   escaped to [a-zA-Z0-9_:]              not escaped
 //   with unit and _total            UnderscoreEscapingWithSuffixes        NoUTF8EscapingWithSuffixes

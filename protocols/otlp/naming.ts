@@ -14,7 +14,10 @@ import { NamingProblem, SeriesLabels, type OtlpTranslation, type ResourceLabels 
 
 export { NamingProblem }
 
-/** One of the series that a data point is converted to: its number in keys, its name's suffix, and the label that distinguishes it from similar series. */
+/**
+ * One of the series that a data point is converted to: its number in keys, its name's suffix,
+ * and the label that distinguishes it from similar series.
+ */
 export type SeriesPart = Readonly<{ number: number; suffix: string; label: '' | 'le' | 'quantile' }>
 export const seriesParts = {
   whole: { number: 0, suffix: '', label: '' },

@@ -1,5 +1,5 @@
-// Finds the positions of resources, their scopes and their metrics in an ExportMetricsServiceRequest. Fields may be in any order, so all positions
-// are found before any data is read.
+// Finds the positions of resources, their scopes and their metrics in an ExportMetricsServiceRequest.
+// Fields may be in any order, so all positions are found before any data is read.
 //
 //   request   1 ResourceMetrics*  { 1 Resource { 1 attributes* }   2 ScopeMetrics* }
 //   scope     ScopeMetrics        { 1 Scope { 1 name  2 version  3 attributes* }   2 Metric*   3 schema URL }

@@ -1,4 +1,5 @@
-// Receives metrics over OTLP: takes a body and returns an outcome. The valid part of a request is written, and the response describes the rest.
+// Receives metrics over OTLP: takes a body and returns an outcome.
+// The valid part of a request is written, and the response describes the rest.
 //
 //   JSON ─▶ protobuf ──decoder, in slices──▶ columns ──Appender──▶ log
 import { limits } from '../../src/base/limits.ts'

@@ -1,5 +1,6 @@
-// Reads and writes protobuf field by field, without generated code and without an object per message. Every read is checked against the end of the
-// message; problems throw PromhiveError DECODE with the offset. Groups are rejected. There is no recursion, so deeply nested messages do no harm.
+// Reads and writes protobuf field by field, without generated code and without an object per message.
+// Every read is checked against the end of the message; problems throw PromhiveError DECODE with the offset. Groups are rejected.
+// There is no recursion, so deeply nested messages do no harm.
 // This code is for paths that handle samples; all others use protocols/proto-file.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'

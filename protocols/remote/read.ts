@@ -95,7 +95,10 @@ function readMatcher(reader: ProtoReader): Matcher {
   return { name, kind, value }
 }
 
-/** Removes equality matchers for external labels, which match all series here, although the storage does not contain these labels. @see prometheus filterExtLabelsFromMatchers */
+/**
+ * Removes equality matchers for external labels, which match all series here, although the storage does not contain these labels.
+ * @see prometheus filterExtLabelsFromMatchers
+ */
 export function withoutExternal(matchers: readonly Matcher[], external: Labels): Matcher[] {
   return matchers.map((matcher) =>
     matcher.kind === '=' && labelValue(external, matcher.name) === matcher.value ? { ...matcher, value: '' } : matcher,

@@ -4,7 +4,8 @@
 //   entries  columns: position of the record, hash, handle, time of last use, the entry that was used next after it
 //   record   in segments of 1 MiB:  ┌ entry <u32> │ length <u32> │ bytes, padded to 4 ┐ …
 //
-// Senders repeat their series in the same order, so the entry that followed last time is compared first, which takes one memory comparison and no hash.
+// Senders repeat their series in the same order, so the entry that followed last time is compared first,
+// which takes one memory comparison and no hash.
 // To limit memory, the oldest segment is dropped; before that, records in use are moved out of segments that are mostly unused.
 import { growTo } from '../../src/base/grow-column.ts'
 
@@ -129,7 +130,10 @@ export class SeriesCache {
     }
   }
 
-  /** Stores a handle for bytes that `find` did not find. Returns false if the record is too long to store: then the caller releases the handle after use. */
+  /**
+   * Stores a handle for bytes that `find` did not find.
+   * Returns false if the record is too long to store: then the caller releases the handle after use.
+   */
   add(bytes: Uint8Array, view: DataView, start: number, end: number, handle: number): boolean {
     const length = end - start
     if (length > segmentBytes / 4) return false
@@ -202,7 +206,10 @@ export class SeriesCache {
     return index * segmentBytes
   }
 
-  /** Sweeps one segment other than the current one. `all`: removes all its entries; else only idle ones, and moves the rest to the current segment if few remain. */
+  /**
+   * Sweeps one segment other than the current one.
+   * `all`: removes all its entries; else only idle ones, and moves the rest to the current segment if few remain.
+   */
   #collect(all: boolean): void {
     const held = this.#segments.length
     const alone = all && this.#segments.every((segment, i) => segment === null || i === this.#current)
@@ -308,7 +315,10 @@ function recordBytes(length: number): number {
 function seconds(nowMs: number): number {
   return Math.max(0, Math.floor(nowMs / 1000))
 }
-/** Compares eight bytes at a time, and at the end the last eight, which overlap. Optimized code compares machine words and creates no BigInt. */
+/**
+ * Compares eight bytes at a time, and at the end the last eight, which overlap.
+ * Optimized code compares machine words and creates no BigInt.
+ */
 function equal(a: DataView, aStart: number, b: DataView, bStart: number, length: number): boolean {
   if (length < 8) {
     for (let i = 0; i < length; i++) if (a.getUint8(aStart + i) !== b.getUint8(bStart + i)) return false

@@ -1,12 +1,15 @@
-// The labels of a series as ranges in a message, and their conversion to canonical label bytes (src/model/label-bytes.ts): sorted, checked, without
-// empty values. No strings are created, because this runs for every series of a first request, which may have a million of them.
+// The labels of a series as ranges in a message, and their conversion to canonical label bytes (src/model/label-bytes.ts): sorted, checked,
+// without empty values. No strings are created, because this runs for every series of a first request, which may have a million of them.
 import type { ByteWriter } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
 
 /** Why labels are rejected; `''` if they are valid. */
 export type LabelProblem = string
 
-/** Ranges of one label set, reused for all series. Name and value i are bytes[nameStart[i], nameEnd[i]) and bytes[valueStart[i], valueEnd[i]). */
+/**
+ * Ranges of one label set, reused for all series.
+ * Name and value i are bytes[nameStart[i], nameEnd[i]) and bytes[valueStart[i], valueEnd[i]).
+ */
 export class LabelRanges {
   length = 0
   readonly nameStart = new Int32Array(limits.labelsPerSeriesMax)
@@ -94,8 +97,9 @@ export class LabelRanges {
 }
 
 /**
- * Appends the canonical bytes of the labels in bytes[start, end), a part of a version 1 message, if they have the form of nearly all series: sorted, with texts in ASCII
- * that are not empty, each label shorter than 128 bytes. These bytes then are the message's without its tags.
+ * Appends the canonical bytes of the labels in bytes[start, end), a part of a version 1 message, if they have the form of nearly all
+ * series: sorted, with texts in ASCII that are not empty, each label shorter than 128 bytes.
+ * These bytes then are the message's without its tags.
  * @returns false, with `into` unchanged, if the labels have to be read and checked one by one.
  */
 export function usualLabels(bytes: Uint8Array, start: number, end: number, into: ByteWriter): boolean {

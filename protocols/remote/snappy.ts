@@ -15,7 +15,8 @@ import { PromhiveError } from '../../src/base/errors.ts'
 const outputPerInputMax = 64 / 3
 
 /**
- * Reads the length that the block claims, and checks it against the limit and against the block's size, so that a false length allocates no memory.
+ * Reads the length that the block claims, and checks it against the limit and against the block's size,
+ * so that a false length allocates no memory.
  * @returns length: bytes after decoding; body: offset of the first element. Throws PromhiveError DECODE, or TOO_LARGE above `bytesMax`.
  */
 export function snappyLength(block: Uint8Array, bytesMax: number): { length: number; body: number } {
@@ -44,8 +45,8 @@ export function snappyLength(block: Uint8Array, bytesMax: number): { length: num
 export const decodeSlackBytes = 7
 
 /**
- * Decodes a block into `out` from offset 0. `out` must have room for the claimed length and must not share memory with `block`. Bytes of `out` after
- * the length may be overwritten.
+ * Decodes a block into `out` from offset 0. `out` must have room for the claimed length and must not share memory with `block`.
+ * Bytes of `out` after the length may be overwritten.
  * @returns the number of bytes written, always the claimed length. Throws PromhiveError DECODE if the block is corrupt.
  */
 export function decodeSnappy(block: Uint8Array, body: number, length: number, out: Uint8Array): number {
@@ -99,7 +100,8 @@ export function decodeSnappy(block: Uint8Array, body: number, length: number, ou
     if (offset === 0 || offset > d || count > length - d) {
       throw corrupt(`copy of ${count} bytes from ${offset} back at offset ${s}: ${d} bytes so far, room for ${length - d}`)
     }
-    // a word may only repeat written bytes: if the offset is below eight, only `offset` bytes of each word are valid, and the next word begins after them
+    // a word may only repeat written bytes: if the offset is below eight, only `offset` bytes of each word are valid,
+    // and the next word begins after them
     if (d + count <= wideTarget) {
       const step = Math.min(offset, 8)
       for (let k = 0; k < count; k += step) to.setBigInt64(d + k, to.getBigInt64(d - offset + k, true), true)
@@ -127,7 +129,8 @@ const tableBits = 14
 const table = new Uint16Array(1 << tableBits)
 
 /**
- * Encodes like the reference encoder: fragments of 64 KiB, greedy matches through a table of 4-byte hashes. Takes O(n). The result has its own memory.
+ * Encodes like the reference encoder: fragments of 64 KiB, greedy matches through a table of 4-byte hashes. Takes O(n).
+ * The result has its own memory.
  */
 export function encodeSnappy(bytes: Uint8Array): Uint8Array {
   const most = 32 + bytes.length + Math.ceil(bytes.length / 6)

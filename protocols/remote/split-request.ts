@@ -1,4 +1,5 @@
-// Splits a remote-write request into two, each with half of the series. For receivers that reject a whole request if they already have some of its samples.
+// Splits a remote-write request into two, each with half of the series.
+// For receivers that reject a whole request if they already have some of its samples.
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 

@@ -1,10 +1,14 @@
-// Adds zeros at the start times of series (--enable-feature=created-timestamp-zero-ingestion), so that queries count a counter's first value as an increase.
+// Adds zeros at the start times of series (--enable-feature=created-timestamp-zero-ingestion),
+// so that queries count a counter's first value as an increase.
 import type { Appender, AppendResult, HistogramSample } from '../../src/model/appender.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { WriteColumns } from './write-columns.ts'
 
 export class StartZeros {
-  /** Zeros before the first sample of their series in the request. They are appended first and separately, because it is normal that the storage rejects them. */
+  /**
+   * Zeros before the first sample of their series in the request.
+   * They are appended first and separately, because it is normal that the storage rejects them.
+   */
   readonly #first = { handles: [] as number[], times: [] as number[], histograms: [] as HistogramSample[] }
   /** The number of zeros where a series restarted between two samples of the request. They are written among the samples. */
   between = 0

@@ -16,7 +16,10 @@ const problemsMax = 20
 
 export const tooFarAhead = 'out of bounds: timestamp is too far in the future'
 
-/** Each message version has its decoder. Columns, cache and scratch memory are reused, so the result of decoding must be appended before the next message is decoded. */
+/**
+ * Each message version has its decoder. Columns, cache and scratch memory are reused,
+ * so the result of decoding must be appended before the next message is decoded.
+ */
 export abstract class WriteDecoder {
   readonly columns = new WriteColumns()
   readonly cache: SeriesCache

@@ -3,7 +3,10 @@
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
 import type { ProtoReader } from './protobuf.ts'
 
-/** The limit for buckets on one side. A malicious message can't request more memory than its own size; this also limits the work of later steps. */
+/**
+ * The limit for buckets on one side. A malicious message can't request more memory than its own size;
+ * this also limits the work of later steps.
+ */
 const bucketsMax = 100_000
 
 export type WireHistogram = Readonly<{ histogram: Histogram; timeMs: number; startTimeMs: number }>

@@ -51,9 +51,15 @@ export type WriteOutcome = Readonly<{
   written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null
 }>
 
-/** The size of the parts into which long messages of version 1 are divided. Decoding a part takes a few milliseconds if all its series are new. */
+/**
+ * The size of the parts into which long messages of version 1 are divided.
+ * Decoding a part takes a few milliseconds if all its series are new.
+ */
 const partBytes = 128 << 10
-/** Shorter messages are decoded as a whole: senders put a few thousand series into a request, which are new only once, but parts always have a cost. */
+/**
+ * Shorter messages are decoded as a whole: senders put a few thousand series into a request, which are new only once,
+ * but parts always have a cost.
+ */
 const wholeBytesMax = 1 << 20
 
 const nothing = { samples: 0, histograms: 0, exemplars: 0 }
@@ -106,7 +112,9 @@ export class WriteReceiver {
     ])
   }
 
-  /** Returns the message version that the headers announce, or the answer if it is not accepted. Missing headers mean version 1 and snappy. */
+  /**
+   * Returns the message version that the headers announce, or the answer if it is not accepted. Missing headers mean version 1 and snappy.
+   */
   accept(contentType: string, contentEncoding: string): WriteMessage | WriteOutcome {
     const named = messageOfType(contentType === '' ? 'application/x-protobuf' : contentType)
     if (typeof named !== 'string') return refused(415, named.problem)
@@ -144,7 +152,10 @@ export class WriteReceiver {
     this.#options.logger.warn({ count: invalidLabels, first: firstInvalid }, 'Invalid labels in remote write request')
   }
 
-  /** Decodes the message's fields separately. Series before an invalid one are written, just like other samples of a request with rejected ones. */
+  /**
+   * Decodes the message's fields separately.
+   * Series before an invalid one are written, just like other samples of a request with rejected ones.
+   */
   async #receiveInParts(length: number): Promise<WriteOutcome> {
     const memory = this.#memory
     const view = this.#view

@@ -34,7 +34,8 @@ export interface WriteRequestBuilder {
   ): void
   /**
    * Returns the compressed request and empties the builder.
-   * `described` counts samples by their metadata: the index is the sum of 1 for a type, 2 for a unit, 4 for a help text, and 8 for histograms.
+   * `described` counts samples by their metadata: the index is the sum of 1 for a type, 2 for a unit, 4 for a help text,
+   * and 8 for histograms.
    */
   finish(): SentRequest
 }
@@ -54,7 +55,10 @@ function timeBytes(timeMs: number): number {
   return timeMs < 0 ? 10 : varintBytes(timeMs)
 }
 
-/** Writes `Sample { double value = 1; int64 timestamp = 2; int64 start_timestamp = 3 }` as field 2 of its series. sampleBytes gives its length. */
+/**
+ * Writes `Sample { double value = 1; int64 timestamp = 2; int64 start_timestamp = 3 }` as field 2 of its series. sampleBytes gives its
+ * length.
+ */
 function putSample(out: ProtoWriter, timeMs: number, low: number, high: number, startTimeMs = 0): void {
   out.u8(0x12)
   out.u8(sampleBytes(timeMs, startTimeMs) - 2)
@@ -212,7 +216,10 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   readonly #metadataOf: (name: string) => Partial<Metadata> | null
   /** Whether the labels `__type__` and `__unit__` override the metadata of the name. */
   readonly #readsLabels: boolean
-  /** Encoded metadata (field 5 of a series), which the series of one metric share: each preceded by its length and its bits for `described`. The first one is empty. */
+  /**
+   * Encoded metadata (field 5 of a series), which the series of one metric share: each preceded by its length and its bits for `described`.
+   * The first one is empty.
+   */
   readonly #metadata = new ProtoWriter(1 << 10)
   /** The counts that `finish` returns as `described`. */
   readonly #counts = new Uint32Array(16)

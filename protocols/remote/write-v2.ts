@@ -5,8 +5,8 @@
 //   Sample      1 value   2 timestamp   3 start_timestamp
 //   Exemplar    1 labels_refs   2 value   3 timestamp        Metadata  1 type   3 help_ref   4 unit_ref
 //
-// Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers differ from request to
-// request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
+// Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers differ from request
+// to request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import { hasRepeatedName, labelsFrom } from '../../src/model/labels.ts'
@@ -255,7 +255,10 @@ export class WriteV2Decoder extends WriteDecoder {
     return this.open(this.reader.bytes, this.#key.bytes, this.#key.view, 0, this.#key.length)
   }
 
-  /** Opens a series with type and unit labels from the metadata. No message contains the texts of these labels, so they are written out for this. */
+  /**
+   * Opens a series with type and unit labels from the metadata.
+   * No message contains the texts of these labels, so they are written out for this.
+   */
   #openTyped(type: number, unit: number): number {
     const texts = new ByteWriter(1024)
     this.ranges.clear()

@@ -1,7 +1,10 @@
 // The .proto files of an Alertmanager's remote procedures.
 // Source: alertmanager proto/api/status/v3alpha/status.proto, grpc-proto grpc/health/v1 and grpc/reflection.
 
-/** Number, type, and either `repeated` or the name of the oneof that contains the field. Types of the same file are written without its package. */
+/**
+ * Number, type, and either `repeated` or the name of the oneof that contains the field.
+ * Types of the same file are written without its package.
+ */
 type FieldSpec = readonly [number: number, type: string, group?: string]
 /** Fields by their names in the .proto file. */
 type MessageSpec = Readonly<Record<string, FieldSpec>>

@@ -1,4 +1,5 @@
-// The notification log: which alerts each receiver was notified of, by group. Peers share the log, so that only one of them notifies; the newest entry wins on all peers.
+// The notification log: which alerts each receiver was notified of, by group. Peers share the log, so that only one of them notifies; the
+// newest entry wins on all peers.
 // Entries are kept as the bytes that go to files and peers, and decoded when they are looked up.
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification, notificationKey } from '../../protocols/alertmanager/notification.ts'
@@ -97,7 +98,10 @@ export class NotificationStore implements NotificationLog, GossipedState {
     if (end < data.length) logger.warn({ bytes: data.length - end }, 'A peer sent notifications that are not whole')
   }
 
-  /** Whether a wrong clock has dated an entry in the future. Such an entry counts as the oldest, or it would hold back repeated notifications until that time. */
+  /**
+   * Whether a wrong clock has dated an entry in the future. Such an entry counts as the oldest, or it would hold back repeated
+   * notifications until that time.
+   */
   #isFuture(sentAtNs: bigint): boolean {
     return nsToMs(sentAtNs) > this.#options.clock.nowMs() + futureMsMax
   }
@@ -121,8 +125,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   /**
-   * Peers that run Prometheus' Alertmanager let entries expire after twice the repeat interval, which may be before the next flush of the group. So expired entries are kept
-   * for one more maintenance interval.
+   * Peers that run Prometheus' Alertmanager let entries expire after twice the repeat interval, which may be before the next flush of the
+   * group. So expired entries are kept for one more maintenance interval.
    */
   #collect(): void {
     const { clock, maintenanceMs } = this.#options

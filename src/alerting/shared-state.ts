@@ -28,11 +28,14 @@ export interface Silences {
   get(id: string): Silence | null
   /** All silences in no order, including ended ones until their retention is over. */
   all(): Iterable<Silence>
-  /** Active and pending silences that match an alert. Costs a look-up per label and a test per candidate, however many silences there are. */
+  /**
+   * Active and pending silences that match an alert. Costs a look-up per label and a test per candidate, however many silences there are.
+   */
   matching(labels: Labels): readonly Silence[]
   /**
-   * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the change does not affect the past. Otherwise the old
-   * silence ends and a new one begins. Resolves to the id when the change is durable, or, if the disk fails, when it has taken effect in memory.
+   * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the change does not
+   * affect the past. Otherwise the old silence ends and a new one begins. Resolves to the id when the change is durable, or, if the disk
+   * fails, when it has taken effect in memory.
    * @throws PromhiveError NOT_FOUND where the id is not known, BAD_REQUEST with Alertmanager's text where the draft or a limit forbids it
    */
   set(draft: SilenceDraft): Promise<string>
@@ -55,8 +58,8 @@ export interface NotificationLog {
   readonly retentionMs: number
   lookUp(groupKey: string, receiver: NotifiedReceiver): (Notification & Readonly<{ sentAtMs: number }>) | null
   /**
-   * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is durable. Never rejects: the notification has been sent,
-   * and disk errors are logged and counted.
+   * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is durable.
+   * Never rejects: the notification has been sent, and disk errors are logged and counted.
    * @param keepMs see logKeepMs
    * @param sentAtMs given to correct the entry with this time, when nothing was sent
    */

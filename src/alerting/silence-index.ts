@@ -1,5 +1,5 @@
-// Finds the silences that may match an alert by its labels. Most silences require an exact value (`alertname=Down`). They are indexed by it, and tested only for alerts with
-// this label. All other silences are tested for every alert.
+// Finds the silences that may match an alert by its labels. Most silences require an exact value (`alertname=Down`).
+// They are indexed by it, and tested only for alerts with this label. All other silences are tested for every alert.
 import { labelValue, type Labels } from '../model/labels.ts'
 import { pushTo } from '../base/multi-map.ts'
 import type { CompiledMatcher } from '../model/matching.ts'

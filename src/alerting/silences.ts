@@ -4,8 +4,8 @@
 //   from a peer ─▶ newer than ours? ──────────────────────────────┘        (file meanwhile) └▶ passed on
 //
 // If the file cannot be written, a change takes effect all the same.
-// An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that returns after months could otherwise bring an older,
-// active version back. Such a peer is sent the end of the silence again.
+// An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that returns after months
+// could otherwise bring an older, active version back. Such a peer is sent the end of the silence again.
 import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
@@ -190,7 +190,9 @@ export class SilenceStore implements Silences, GossipedState {
     return next
   }
 
-  /** Gives a silence an update time that is newer than the known version's, even if the clock has not advanced or a peer's clock is ahead. */
+  /**
+   * Gives a silence an update time that is newer than the known version's, even if the clock has not advanced or a peer's clock is ahead.
+   */
   #stamped(mesh: MeshSilence): MeshSilence {
     const nowNs = msToNs(this.#options.clock.nowMs())
     const lastNs = this.#versions.get(mesh.silence.id)?.mesh.updatedAtNs ?? 0n
@@ -235,7 +237,10 @@ export class SilenceStore implements Silences, GossipedState {
     if (end < data.length) logger.warn({ bytes: data.length - end }, 'A peer sent silences that are not whole')
   }
 
-  /** A peer has sent an old version of a silence that has ended and that the other peers have forgotten. Sends them its end, or the silence would become active again. */
+  /**
+   * A peer has sent an old version of a silence that has ended and that the other peers have forgotten.
+   * Sends them its end, or the silence would become active again.
+   */
   #remind(old: MeshSilence): void {
     const version = this.#versions.get(old.silence.id)!
     if (!this.#isForgotten(version) || old.updatedAtNs >= version.mesh.updatedAtNs) return

@@ -1,10 +1,12 @@
-// A state file in Alertmanager's own format: a sequence of messages, of which the last one for each entry counts. Alertmanager rewrites the whole file every 15 minutes, and a
-// crash loses all later changes. Here every change is appended and synced, and the file is rewritten from time to time.
+// A state file in Alertmanager's own format: a sequence of messages, of which the last one for each entry counts.
+// Alertmanager rewrites the whole file every 15 minutes, and a crash loses all later changes.
+// Here every change is appended and synced, and the file is rewritten from time to time.
 //
 //   append ─▶ waits ─▶ one write and one sync for all that wait ─▶ `apply` of each, in order ─▶ …
 //   compact ──────────▶ everything there is into a new file, synced, in the place of the old one
 //
-// Alerting does not depend on the disk. After a failed write, changes are applied in memory only, and a rewrite is retried until one succeeds.
+// Alerting does not depend on the disk. After a failed write, changes are applied in memory only,
+// and a rewrite is retried until one succeeds.
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Timer } from '../ports/clock.ts'
@@ -39,7 +41,8 @@ export class StateFile {
 
   /**
    * Reads the file, or creates it. Does not throw if the disk fails.
-   * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file. May be called again with the same message
+   * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file.
+   *   May be called again with the same message
    * @param all returns all entries as messages with their lengths, for `compact`
    */
   constructor(dependencies: Dependencies, read: (message: Delimited) => void, all: () => readonly Uint8Array[]) {
@@ -93,7 +96,10 @@ export class StateFile {
     if (problem !== null) this.#dependencies.logger.error({ file: this.#path, err: problem }, 'State file cannot be read completely')
   }
 
-  /** Reads messages up to the first invalid one. `problem` is null if `rest` is empty or only an unfinished message, which is all that a crash can leave. */
+  /**
+   * Reads messages up to the first invalid one.
+   * `problem` is null if `rest` is empty or only an unfinished message, which is all that a crash can leave.
+   */
   #load(): Readonly<{ validBytes: number; rest: Uint8Array; problem: string | null }> {
     const bytes = this.#disk.read(this.#path)
     let validBytes = 0
@@ -112,7 +118,8 @@ export class StateFile {
 
   /**
    * Appends a message, and resolves to whether it is durable. Never rejects.
-   * @param apply called when the message is synced or the write has failed, and before any other change of the file, so that the next compaction includes the new entry
+   * @param apply called when the message is synced or the write has failed, and before any other change of the file, so that the next
+   *   compaction includes the new entry
    */
   append(bytes: Uint8Array, apply: () => void = () => {}): Promise<boolean> {
     return new Promise((resolve) => {

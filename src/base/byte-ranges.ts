@@ -1,6 +1,6 @@
-// Compares and copies short ranges of bytes, four at a time. For the hundred bytes of a line or a label set, this is faster than single bytes, and
-// faster than Node's own functions, which need a new view for each range. The words have 32 bits because V8 makes no objects for them, even in code that is
-// not fully optimized yet.
+// Compares and copies short ranges of bytes, four at a time. For the hundred bytes of a line or a label set, this is faster than single
+// bytes, and faster than Node's own functions, which need a new view for each range.
+// The words have 32 bits because V8 makes no objects for them, even in code that is not fully optimized yet.
 
 export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength)

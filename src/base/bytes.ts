@@ -124,7 +124,9 @@ export function unZigZag(value: number): number {
   return Math.ceil(value / 2) * (1 - (value % 2) * 2)
 }
 
-/** Reads bytes of a ByteWriter, or any bytes from outside. Every read checks the bounds, and throws PromhiveError DECODE with the position. */
+/**
+ * Reads bytes of a ByteWriter, or any bytes from outside. Every read checks the bounds, and throws PromhiveError DECODE with the position.
+ */
 export class ByteReader {
   readonly bytes: Uint8Array
   readonly view: DataView

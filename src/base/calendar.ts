@@ -1,4 +1,5 @@
-// Converts between days and dates in UTC without the Date object, in the Gregorian calendar also for earlier times. After Howard Hinnant's chrono-compatible date algorithms.
+// Converts between days and dates in UTC without the Date object, in the Gregorian calendar also for earlier times.
+// After Howard Hinnant's chrono-compatible date algorithms.
 
 /** Month and day count from 1. */
 export type CalendarDay = Readonly<{ year: number; month: number; day: number }>

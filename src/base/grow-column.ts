@@ -3,8 +3,8 @@
 type Column = Uint8Array | Uint16Array | Int32Array | Uint32Array | Float64Array
 
 /**
- * The capacity of empty columns. It is so small that columns grow before V8 optimizes the functions that use them: V8 discards optimized code when it reaches a line that has
- * not run before, and when a field is assigned again that was assigned only once.
+ * The capacity of empty columns. It is so small that columns grow before V8 optimizes the functions that use them: V8 discards optimized
+ * code when it reaches a line that has not run before, and when a field is assigned again that was assigned only once.
  */
 export const firstCapacity = 16
 
@@ -16,8 +16,8 @@ export function growTo<T extends Column>(column: T, length: number): T {
 }
 
 /**
- * As growTo, for a column that nothing but its owner refers to. Frees its memory at once: V8 counts the memory of typed arrays that it has yet to collect, and
- * collects the whole heap when they are many megabytes. The given array is empty afterwards.
+ * As growTo, for a column that nothing but its owner refers to. Frees its memory at once: V8 counts the memory of typed arrays that it has
+ * yet to collect, and collects the whole heap when they are many megabytes. The given array is empty afterwards.
  */
 export function lengthen<T extends Column>(column: T, length: number): T {
   const grown = (column.buffer as ArrayBuffer).transfer(length * column.BYTES_PER_ELEMENT)

@@ -1,4 +1,5 @@
-// Finds invisible characters, which editors, spreadsheets and chat programs insert. Errors must name them, because the text in an error message looks right.
+// Finds invisible characters, which editors, spreadsheets and chat programs insert.
+// Errors must name them, because the text in an error message looks right.
 
 const names: readonly (readonly [pattern: string, name: string])[] = [
   ['\r', 'a carriage return'],
@@ -13,7 +14,10 @@ const names: readonly (readonly [pattern: string, name: string])[] = [
 ]
 const hidden = /[\r\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u2060\u3000\ufeff]/g
 
-/** Names the first such character, to be appended to a message: ` (there is a no-break space, U+00A0, in this line)`. '' if there is none outside of quotes. */
+/**
+ * Names the first such character, to be appended to a message:
+ * ` (there is a no-break space, U+00A0, in this line)`. '' if there is none outside of quotes.
+ */
 export function hiddenCharacter(line: string): string {
   const [found] = line.replace(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '').match(hidden) ?? []
   if (found === undefined) return ''

@@ -1,6 +1,6 @@
 /**
- * Metrics of the program itself. This file has no clock and no timers, so callers measure durations. `gather` returns families sorted by name, and
- * protocols/exposition writes them. Collectors add metrics that are computed on demand.
+ * Metrics of the program itself. This file has no clock and no timers, so callers measure durations.
+ * `gather` returns families sorted by name, and protocols/exposition writes them. Collectors add metrics that are computed on demand.
  */
 export type MetricKind = 'counter' | 'gauge' | 'histogram' | 'summary'
 export type MetricSample = Readonly<{ suffix: string; labels: readonly string[]; value: number }>

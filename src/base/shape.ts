@@ -1,6 +1,6 @@
 /**
- * Checks small JSON files that the program has written itself: meta.json of a block, the layout of a data directory. Existing schema libraries take some
- * 20 MB and 30 ms in every thread that loads them.
+ * Checks small JSON files that the program has written itself: meta.json of a block, the layout of a data directory.
+ * Existing schema libraries take some 20 MB and 30 ms in every thread that loads them.
  */
 
 /** The first problem of a value: `stats.numSeries: not an integer ≥ 0`. */

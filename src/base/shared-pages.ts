@@ -1,5 +1,5 @@
-// Pages of memory that one thread fills and another reads. They are reused, so that answers pass between threads without copies and without work for the
-// garbage collector.
+// Pages of memory that one thread fills and another reads. They are reused, so that answers pass between threads without copies and without
+// work for the garbage collector.
 //
 //   page  SharedArrayBuffer   ┌ state <i32>: 0 free, 1 in use │ … │ data from byte 64 ┐
 //
@@ -19,7 +19,10 @@ export class SharedPages {
 
   readonly #onTake: () => void
 
-  /** @param pagesMax number of pages that are kept. While all are in use, `take` returns ordinary memory. @param onTake called for every page that is taken. */
+  /**
+   * @param pagesMax number of pages that are kept. While all are in use, `take` returns ordinary memory.
+   * @param onTake called for every page that is taken.
+   */
   constructor(pagesMax: number, onTake = (): void => {}) {
     this.#pagesMax = pagesMax
     this.#onTake = onTake

@@ -10,7 +10,10 @@ const escaped = (text: string): string =>
 /** Replaces the hash of a body that is not signed. Only S3 accepts this. */
 export const unsignedPayload = 'UNSIGNED-PAYLOAD'
 
-/** Returns the headers of the request together with those of the signature. For S3, they must include `X-Amz-Content-Sha256`: the hash of the body, or `unsignedPayload`. */
+/**
+ * Returns the headers of the request together with those of the signature. For S3, they must include `X-Amz-Content-Sha256`: the hash of
+ * the body, or `unsignedPayload`.
+ */
 export function signRequest(
   request: AwsRequest,
   scope: Readonly<{ region: string; service: string }>,

@@ -2,7 +2,8 @@
 export type Pause = (() => Promise<void>) | undefined
 
 /**
- * Work that is divided into steps, so that other work of the thread can run in between. If a step asks for a pause, the caller may await it and pass `true` to the next step.
+ * Work that is divided into steps, so that other work of the thread can run in between.
+ * If a step asks for a pause, the caller may await it and pass `true` to the next step.
  * Otherwise the next step does the work itself. `return()` cancels the work; its `finally` cleans up.
  */
 export type Steps<T = void> = Generator<Pause, T, boolean | undefined>

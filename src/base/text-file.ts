@@ -1,5 +1,5 @@
-// Decodes text files of users. Editors on Windows and old spreadsheets may save other encodings than UTF-8. An encoding that is named by a byte-order mark is
-// decoded. Without a mark, the text must be UTF-8, because guessing could change it.
+// Decodes text files of users. Editors on Windows and old spreadsheets may save other encodings than UTF-8.
+// An encoding that is named by a byte-order mark is decoded. Without a mark, the text must be UTF-8, because guessing could change it.
 import { PromhiveError } from './errors.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })

@@ -1,5 +1,5 @@
-// Time zones for templates. Offsets come from the time zone database in the runtime. Short names (CEST, JST) are listed here, because the runtime knows most of them only in
-// the local language.
+// Time zones for templates. Offsets come from the time zone database in the runtime.
+// Short names (CEST, JST) are listed here, because the runtime knows most of them only in the local language.
 
 /** Seconds east of UTC, and the short name of the time; '' if there is none. */
 export type ClockOffset = Readonly<{ seconds: number; name: string }>

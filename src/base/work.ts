@@ -1,9 +1,11 @@
-// Records what the thread is doing, so that src/ports/node/loop-watch.ts can name the work that blocks the event loop. Costs little if nobody listens.
+// Records what the thread is doing, so that src/ports/node/loop-watch.ts can name the work that blocks the event loop.
+// Costs little if nobody listens.
 
 let listener: ((kind: string, detail: string) => void) | null = null
 
 /**
- * To be called at the beginning of a callback that may take long, and of long work within one. All work until the next call is attributed to it.
+ * To be called at the beginning of a callback that may take long, and of long work within one.
+ * All work until the next call is attributed to it.
  * @param kind one of a few kinds, which becomes the label of a metric. @param detail identifies the work in the log.
  */
 export function noteWork(kind: string, detail = ''): void {

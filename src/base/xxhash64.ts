@@ -1,4 +1,5 @@
-// XXH64 with seed 0 (Yann Collet's public specification). Prometheus hashes label sets with it, and limit_ratio in PromQL depends on the result.
+// XXH64 with seed 0 (Yann Collet's public specification).
+// Prometheus hashes label sets with it, and limit_ratio in PromQL depends on the result.
 // 64-bit numbers are stored in two halves, which is several times faster than BigInt, and V8 needs megabytes less to compile it.
 const [prime1High, prime1Low] = [0x9e3779b1, 0x85ebca87]
 const [prime2High, prime2Low] = [0xc2b2ae3d, 0x27d4eb4f]

@@ -1,5 +1,5 @@
-// Finds ports for programs that are yet to start, or that keep their ports when they are restarted. The ports are below the range from which the system takes
-// ports for clients, so no client gets them meanwhile.
+// Finds ports for programs that are yet to start, or that keep their ports when they are restarted.
+// The ports are below the range from which the system takes ports for clients, so no client gets them meanwhile.
 import { createServer } from 'node:net'
 
 /** The ports that were handed out, the oldest first. */

@@ -25,7 +25,10 @@ function installCommand() {
   return isGlobal ? `npm install --global --prefix ${quoted(dirname(owner))} --no-bin-links ${nodePackage}@24` : null
 }
 
-/** @param {boolean} isLaunched Whether this process was itself started by this function, which means that the Node found was too old as well. */
+/**
+ * @param {boolean} isLaunched Whether this process was itself started by this function,
+ *   which means that the Node found was too old as well.
+ */
 export async function runOnNewerNode(isLaunched) {
   // In the packages of a clone, or next to this package
   const found = ['node_modules/.bin/node', `../${nodePackage}/bin/node`, '../node/bin/node']

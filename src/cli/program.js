@@ -1,5 +1,6 @@
-// Runs the command in the arguments. New commands are added here. Each command loads only the code that it needs, so that it starts quickly. This file is plain JavaScript, because
-// Node's type stripper takes 40 ms and 20 MB; the modules that it loads come from the compile cache, without types.
+// Runs the command in the arguments. New commands are added here. Each command loads only the code that it needs, so that it starts
+// quickly. This file is plain JavaScript, because Node's type stripper takes 40 ms and 20 MB; the modules that it loads come from the
+// compile cache, without types.
 import { isHelp, isServe, threads } from './first-thread.js'
 import { isBuilt } from './build/inputs.js'
 import { detachFirstBuffer } from '../ports/node/detached-buffers.js'

@@ -1,5 +1,5 @@
-// `metric.labels({ method: 'GET' })`: a metric with some fixed labels. If all labels are fixed, it is a single series, which is looked up once. Otherwise, the remaining labels
-// are passed with each call.
+// `metric.labels({ method: 'GET' })`: a metric with some fixed labels. If all labels are fixed, it is a single series, which is looked up
+// once. Otherwise, the remaining labels are passed with each call.
 import type { LabelObject } from './label-table.ts'
 import { noLabels, type Metric } from './metric.ts'
 

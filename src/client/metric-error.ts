@@ -1,4 +1,7 @@
-/** An error in how a program uses its metrics: an invalid name, a missing label, a negative increment. The message names the metric and the reason. */
+/**
+ * An error in how a program uses its metrics: an invalid name, a missing label, a negative increment.
+ * The message names the metric and the reason.
+ */
 export class MetricError extends Error {
   override readonly name: string = 'MetricError'
 }

@@ -1,5 +1,5 @@
-// Estimates quantiles of a stream within given errors, with little memory. Source: Cormode, Korn, Muthukrishnan and Srivastava, "Effective Computation of
-// Biased Quantiles over Data Streams" (2005), with targeted quantiles.
+// Estimates quantiles of a stream within given errors, with little memory. Source: Cormode, Korn, Muthukrishnan and Srivastava, "Effective
+// Computation of Biased Quantiles over Data Streams" (2005), with targeted quantiles.
 
 /** Quantiles with their allowed errors: { 0.99: 0.001 } gives a value between the 0.989 and the 0.991 quantile. */
 export type Objectives = readonly (readonly [quantile: number, error: number])[]

@@ -104,8 +104,8 @@ export class MetricRegistry {
   }
 
   /**
-   * Adds a collector, or a metric of another registry. Throws AlreadyRegisteredError if it has been registered, and MetricError if it contradicts
-   * another metric.
+   * Adds a collector, or a metric of another registry. Throws AlreadyRegisteredError if it has been registered, and MetricError if it
+   * contradicts another metric.
    */
   register<T extends object>(source: T & (Collector | Registrable)): T {
     const known = source as unknown as Source

@@ -170,7 +170,10 @@ export function azureTokens(
   }
 }
 
-/** The time of expiry; the current time if the answer gives none, so that the token is not reused. Source: microsoft-authentication-library-for-go, TokenResponse. */
+/**
+ * The time of expiry; the current time if the answer gives none, so that the token is not reused.
+ * Source: microsoft-authentication-library-for-go, TokenResponse.
+ */
 function endOf({ expires_in, expires_on = '' }: Token, nowMs: number): number {
   if (expires_in !== undefined && expires_in !== '') return nowMs + Number(expires_in) * 1000
   if (/^\d+$/.test(String(expires_on))) return Number(expires_on) * 1000

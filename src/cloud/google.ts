@@ -1,4 +1,5 @@
-// Credentials for Google: the configured key file, the one that the environment names, that of the gcloud tool, or the machine's service account.
+// Credentials for Google: the configured key file, the one that the environment names, that of the gcloud tool,
+// or the machine's service account.
 import { PromhiveError } from '../base/errors.ts'
 import { decodeJsonText } from '../base/text-file.ts'
 import { cloudHttpClientOptions, type HttpClientOptions } from '../model/http-options.ts'
@@ -26,8 +27,8 @@ type Login = Readonly<{ http: HttpClientOptions; authorize: (api: Api) => Promis
 type GivenKey = Readonly<{ file?: string; text?: string }>
 
 /**
- * Google's application default credentials: the given key, the key file of the environment, or the machine's service account. Requests must use the returned
- * `http` options, and `authorize` returns their headers. Throws CONFIG_INVALID for an unsupported kind of key.
+ * Google's application default credentials: the given key, the key file of the environment, or the machine's service account. Requests must
+ * use the returned `http` options, and `authorize` returns their headers. Throws CONFIG_INVALID for an unsupported kind of key.
  */
 export function googleLogin({ clock, disk, environment }: LoginPorts, scope: string, { file = '', text = '' }: GivenKey = {}): Login {
   const named = file || (environment['GOOGLE_APPLICATION_CREDENTIALS'] ?? '')

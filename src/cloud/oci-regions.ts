@@ -1,4 +1,5 @@
-// The domains of Oracle's clouds: most regions are below oraclecloud.com, except those of governments and partners. Source: github.com/oracle/oci-go-sdk common/regions.go.
+// The domains of Oracle's clouds: most regions are below oraclecloud.com, except those of governments and partners.
+// Source: github.com/oracle/oci-go-sdk common/regions.go.
 const domains: Readonly<Record<string, string>> = {
   'oraclegovcloud.com': 'us-langley-1 us-luke-1 us-gov-ashburn-1 us-gov-chicago-1 us-gov-phoenix-1',
   'oraclegovcloud.uk': 'uk-gov-london-1 uk-gov-cardiff-1',
@@ -37,7 +38,10 @@ const shortNames = `
 
 type Metadata = Readonly<{ regionIdentifier?: string; realmDomainComponent?: string }>
 
-/** @param name of the region. A name with a dot is a domain. `OCI_REGION_METADATA` gives the domains of regions that are missing in this table, as for Oracle's own tools. */
+/**
+ * @param name of the region. A name with a dot is a domain. `OCI_REGION_METADATA` gives the domains of regions that are missing in this
+ *   table, as for Oracle's own tools.
+ */
 export function ociUrl(
   service: 'iaas' | 'identity' | 'auth' | 'objectstorage',
   name: string,

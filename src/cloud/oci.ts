@@ -1,4 +1,5 @@
-// Signs requests to Oracle's cloud with a user's key, or with one of the machine. Source: docs.oracle.com "Request Signatures", oci-go-sdk common/auth.
+// Signs requests to Oracle's cloud with a user's key, or with one of the machine.
+// Source: docs.oracle.com "Request Signatures", oci-go-sdk common/auth.
 //
 //   machine: certificate and key from its metadata ─▶ a token for a new key pair ─▶ requests signed with this pair, until the token expires
 import { PromhiveError } from '../base/errors.ts'

@@ -1,4 +1,5 @@
-// Parses command lines like kingpin, which Prometheus' programs use: `--flag=value`, `--flag value`, and `--flag` or `--no-flag` for booleans.
+// Parses command lines like kingpin, which Prometheus' programs use: `--flag=value`, `--flag value`,
+// and `--flag` or `--no-flag` for booleans.
 // Flags are defined in tables; those of serve are in serve-flags.ts.
 import { appendAll } from '../base/append-all.ts'
 import { largest } from '../base/extremes.ts'
@@ -8,7 +9,10 @@ import { nearestName } from '../schema/problem.ts'
 import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
 import { printSize, readSize } from '../schema/quantity.ts'
 
-/** The type of a flag's value: durations are in ms, sizes in bytes, `texts` may be repeated, `words` are separated by commas and may be repeated. */
+/**
+ * The type of a flag's value: durations are in ms, sizes in bytes, `texts` may be repeated,
+ * `words` are separated by commas and may be repeated.
+ */
 export type FlagKind = 'text' | 'texts' | 'words' | 'bool' | 'int' | 'float' | 'duration' | 'goDuration' | 'size' | 'choice'
 
 export type FlagSpec = Readonly<{

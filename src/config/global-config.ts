@@ -81,7 +81,10 @@ export type ConfigFeatures = Readonly<{
   protoFirst?: boolean
   /** extra-scrape-metrics */
   extraScrapeMetrics?: boolean
-  /** metadata-wal-records or type-and-unit-labels: samples for remote write have a type. If undefined, settings that need this are not rejected. */
+  /**
+   * metadata-wal-records or type-and-unit-labels: samples for remote write have a type.
+   * If undefined, settings that need this are not rejected.
+   */
   seriesTypes?: boolean
   /** st-storage: samples have start times. If undefined, settings that need this are not rejected. */
   startTimes?: boolean

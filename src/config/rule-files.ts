@@ -83,7 +83,10 @@ export function loadRuleFiles(
   return { groups: Object.freeze(groups), problems, warnings, files: [...files], known }
 }
 
-/** Returns the text of a file, and a stamp that changes with the text and with the validation of names. Returns null after reporting a problem. */
+/**
+ * Returns the text of a file, and a stamp that changes with the text and with the validation of names.
+ * Returns null after reporting a problem.
+ */
 export function readRuleFile(
   file: string,
   options: Pick<ConfigFiles, 'readFile'> & Pick<RuleChecks, 'nameValidation'>,

@@ -159,8 +159,8 @@ const schemes = escapingSchemes as readonly string[]
 const schemeNames = "'allow-utf-8', 'underscores', 'dots', or 'values'"
 
 /**
- * The escaping scheme to request, in this order: the job's own scheme, the scheme for the job's own validation, the global scheme, the scheme for the
- * global validation. So a job that only sets `legacy` does not inherit allow-utf-8.
+ * The escaping scheme to request, in this order: the job's own scheme, the scheme for the job's own validation, the global scheme, the
+ * scheme for the global validation. So a job that only sets `legacy` does not inherit allow-utf-8.
  */
 function resolveEscaping(
   job: ScrapeValue,

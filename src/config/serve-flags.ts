@@ -228,7 +228,10 @@ export type ServeFlagName = keyof ServeFlags
 /** Accepted without effect and without a warning, because they only tune the Go runtime. */
 const inertFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>(['auto-gomaxprocs', 'auto-gomemlimit.refresh-interval'])
 
-/** Prometheus' flags for parts that this program doesn't have, and why they have no effect. If a user sets one, a warning is logged at the start. */
+/**
+ * Prometheus' flags for parts that this program doesn't have, and why they have no effect.
+ * If a user sets one, a warning is logged at the start.
+ */
 export const needlessFlags: ReadonlyMap<ServeFlagName, string> = new Map<ServeFlagName, string>([
   ['storage.tsdb.head-chunks-write-queue-size', 'head chunks are written with snapshots'],
   ['storage.tsdb.delayed-compaction.max-percent', 'compactions run between queries'],
@@ -325,8 +328,8 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
 }
 
 /**
- * Names and values for /api/v1/status/flags. `effective` contains values that were determined after parsing, which Prometheus shows instead of the
- * flags' values: retention, block duration and route prefix.
+ * Names and values for /api/v1/status/flags. `effective` contains values that were determined after parsing, which Prometheus shows instead
+ * of the flags' values: retention, block duration and route prefix.
  */
 export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = {}): Record<string, string> {
   const all: ServeFlags = { ...flags, ...effective }
@@ -341,7 +344,10 @@ export function serveFlagDefaults(): ServeFlags {
   return parsed.flags
 }
 
-/** Problems for flags that the user set and the caller doesn't support. Flags without effect, and flags with their default value, are accepted. */
+/**
+ * Problems for flags that the user set and the caller doesn't support.
+ * Flags without effect, and flags with their default value, are accepted.
+ */
 export function unsupportedFlags(
   parsed: { readonly flags: ServeFlags; readonly given: ReadonlySet<ServeFlagName> },
   supported: ReadonlySet<ServeFlagName>,

@@ -1,5 +1,5 @@
-// Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, the answer of its API, a resource of its new API, or YAML with
-// ConfigMaps that hold such JSON.
+// Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, the answer of its API, a resource of its
+// new API, or YAML with ConfigMaps that hold such JSON.
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import { resolveScalar } from '../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../yaml/tree.ts'
@@ -55,8 +55,8 @@ function ofYaml(text: string, file: string): readonly Found[] {
 }
 
 /**
- * Replaces each block of text under a key that ends in `.json` by its number, before the YAML is parsed. These blocks are long dashboards in short resources, and the parser
- * would take most of a second for the dashboards of a cluster.
+ * Replaces each block of text under a key that ends in `.json` by its number, before the YAML is parsed.
+ * These blocks are long dashboards in short resources, and the parser would take most of a second for the dashboards of a cluster.
  */
 function withoutDashboards(text: string): Readonly<{ short: string; blocks: readonly string[] }> {
   const blocks: string[] = []

@@ -1,4 +1,5 @@
-// Reads values from JSON files that may have any content. Each function returns its type, and a harmless default if the file has another one.
+// Reads values from JSON files that may have any content.
+// Each function returns its type, and a harmless default if the file has another one.
 
 export type Json = Readonly<Record<string, unknown>>
 

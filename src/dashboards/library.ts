@@ -1,5 +1,5 @@
-// All dashboards of this server: those of --web.dashboards, those in ConfigMaps, and built-in ones. A request checks the files for changes, at most every few seconds, and
-// reads changed ones again. Only the data for lists is kept in memory.
+// All dashboards of this server: those of --web.dashboards, those in ConfigMaps, and built-in ones. A request checks the files for changes,
+// at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
 import type { DashboardData, DashboardList, ListedDashboard } from '../../protocols/http/dashboards.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { dashboardOf } from './dashboard.ts'
@@ -13,8 +13,8 @@ export interface DashboardFiles {
   /** The flag that names them. */
   readonly name: string
   /**
-   * The files by their paths in the directory. `version` changes when the file does. Without `folder`, the folder comes from the path. A file with a
-   * `problem` is not read. Throws if the directory cannot be read.
+   * The files by their paths in the directory. `version` changes when the file does. Without `folder`, the folder comes from the path.
+   * A file with a `problem` is not read. Throws if the directory cannot be read.
    */
   list(): readonly Readonly<{ path: string; folder?: string; sizeBytes: number; version: string; problem?: string }>[]
   /** Null if the file has gone, or is a link to a place outside of the directory. */

@@ -1,9 +1,10 @@
-// Puts all panels of a dashboard into one list. Old files have `rows` of 12 columns with a height in pixels, and newer files store the panels of a collapsed row inside the
-// row.
+// Puts all panels of a dashboard into one list. Old files have `rows` of 12 columns with a height in pixels, and newer files store the
+// panels of a collapsed row inside the row.
 import { numberOf, recordsOf, textOf, type Json } from './json.ts'
 
 /**
- * The panels of a collapsed row follow it, like those of an open row. If panels without a row come after them, an invisible row without a header separates them.
+ * The panels of a collapsed row follow it, like those of an open row.
+ * If panels without a row come after them, an invisible row without a header separates them.
  */
 export function allPanels(dashboard: Json): readonly Json[] {
   const panels = recordsOf(dashboard['panels'])

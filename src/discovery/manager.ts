@@ -1,4 +1,5 @@
-// Runs the discovery sections of a configuration. Equal sections run once, even if several jobs have them. A reload restarts only changed sections.
+// Runs the discovery sections of a configuration. Equal sections run once, even if several jobs have them.
+// A reload restarts only changed sections.
 //
 //   sections of a set (a scrape job, an alertmanager entry) ─▶ providers ─▶ groups by source ─▶ at most every `updateIntervalMs` ─▶ onGroups(set, all its groups)
 import { sameValue } from '../base/secret.ts'
@@ -14,7 +15,9 @@ type Provider = {
   readonly mechanism: Mechanism
   /** The first set that contained the section. It is a label of the section's metrics. */
   readonly firstSet: string
-  /** Groups by the mechanism's source. Each group has a source that is unique over all providers, and is the same object until it changes. */
+  /**
+   * Groups by the mechanism's source. Each group has a source that is unique over all providers, and is the same object until it changes.
+   */
   readonly groups: Map<string, TargetGroup>
   /** Whether the provider has reported any result yet. */
   hasAnswered: boolean

@@ -33,6 +33,9 @@ export type DiscoveryPorts = Readonly<{
   kubernetes: SharedWatches
   /** Environment variables, such as KUBERNETES_SERVICE_HOST. */
   environment: Readonly<Record<string, string | undefined>>
-  /** Reports a problem to status pages: `about` is the affected part of the section, '' for the whole. An empty `why` means that the problem is over. */
+  /**
+   * Reports a problem to status pages: `about` is the affected part of the section, '' for the whole.
+   * An empty `why` means that the problem is over.
+   */
   trouble: (about: string, why: string) => void
 }>

@@ -1,4 +1,5 @@
-// All that this program can discover targets with: a line for each mechanism. Its file has its section of the configuration, its options and its work.
+// All that this program can discover targets with: a line for each mechanism.
+// Its file has its section of the configuration, its options and its work.
 export { awsDiscovery } from './mechanisms/aws.ts'
 export { azureDiscovery } from './mechanisms/azure.ts'
 export { consulDiscovery } from './mechanisms/consul.ts'

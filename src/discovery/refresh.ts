@@ -4,7 +4,8 @@ import type { Timer } from '../ports/clock.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 
 /**
- * A mechanism that refreshes its targets at the start and then every `intervalMs`. A failed refresh is counted, and the last targets are kept.
+ * A mechanism that refreshes its targets at the start and then every `intervalMs`.
+ * A failed refresh is counted, and the last targets are kept.
  * Refreshes never overlap: if one takes longer than the interval, the next follows immediately.
  * `name` is the mechanism and `config` the set that contains it, as labels of the metrics.
  */

@@ -5,7 +5,9 @@ import { plainOptions, type PlainOptions } from '../schema/plain-options.ts'
 import { parseGoUrl } from '../schema/url.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
 
-/** `K` is the name of the mechanism in Prometheus, `O` are the options of one section: validated, frozen, with defaults and absolute paths. */
+/**
+ * `K` is the name of the mechanism in Prometheus, `O` are the options of one section: validated, frozen, with defaults and absolute paths.
+ */
 export type DiscoverySection<K extends string, O extends object> = Readonly<{
   kind: K
   /** `consul_sd_configs` */

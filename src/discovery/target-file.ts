@@ -1,5 +1,6 @@
-// The format of target groups in files and HTTP answers: `[{ "targets": ["host:port"], "labels": { "name": "value" } }]`, as JSON or YAML. Wrong types and
-// unknown fields are errors. In YAML, any plain scalar is accepted as text (`port: 9100`), as in Go's decoder. Source: prometheus discovery/targetgroup.
+// The format of target groups in files and HTTP answers: `[{ "targets": ["host:port"], "labels": { "name": "value" } }]`, as JSON or YAML.
+// Wrong types and unknown fields are errors. In YAML, any plain scalar is accepted as text (`port: 9100`), as in Go's decoder.
+// Source: prometheus discovery/targetgroup.
 import { limits } from '../base/limits.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { decodeJsonText, decodeText, parseJsonText } from '../base/text-file.ts'

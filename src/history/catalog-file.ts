@@ -1,5 +1,5 @@
-// Descriptions of blocks, kept over restarts: a bucket may have ten thousand, and each costs a request. The file is only a cache of the bucket's own descriptions, so an
-// unreadable one is ignored.
+// Descriptions of blocks, kept over restarts: a bucket may have ten thousand, and each costs a request.
+// The file is only a cache of the bucket's own descriptions, so an unreadable one is ignored.
 //
 //   {"version":1}                     and a line for each block: its members, with `sources` as the bytes of their numbers in Base64
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'

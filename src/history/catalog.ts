@@ -12,7 +12,10 @@ import type { KnownBlock } from './catalog-file.ts'
 import { withoutDuplicates } from './duplicates.ts'
 import { inParallel } from './in-parallel.ts'
 
-/** Blocks that are marked for deletion are read for another day: by then, all servers have listed the bucket again and know the blocks that replace them. */
+/**
+ * Blocks that are marked for deletion are read for another day: by then,
+ * all servers have listed the bucket again and know the blocks that replace them.
+ */
 const readAfterMarkMs = 24 * 3_600_000
 const descriptionsAtOnce = 32
 
@@ -63,7 +66,10 @@ export class CatalogReader {
     return this.#known.values()
   }
 
-  /** Throws as the bucket does where it cannot be listed, or where descriptions cannot be read for now. Faults of single blocks are listed in `problems`. */
+  /**
+   * Throws as the bucket does where it cannot be listed, or where descriptions cannot be read for now.
+   * Faults of single blocks are listed in `problems`.
+   */
   async read(signal?: Cancellation): Promise<Catalog> {
     const found = new Map<string, Files>()
     for await (const page of this.#bucket.list('', signal)) for (const { key, sizeBytes } of page) noteFile(found, key, sizeBytes)

@@ -1,7 +1,8 @@
 // Decides which blocks of a server in the bucket are merged or downsampled next. Source: thanos pkg/compact/planner.go.
 //
-// A block that cannot be merged stands alone, and the blocks before and behind it are merged without it, so that one bad block never holds up a range. Such blocks are marked by
-// people or by this compactor, or they overlap others: merging overlapping blocks cannot be undone, so it happens only where the user has allowed it.
+// A block that cannot be merged stands alone, and the blocks before and behind it are merged without it, so that one bad block never holds
+// up a range. Such blocks are marked by people or by this compactor, or they overlap others: merging overlapping blocks cannot be undone,
+// so it happens only where the user has allowed it.
 import { labelsKey, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
@@ -76,8 +77,9 @@ export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][
 }
 
 /**
- * The newest block that another compactor has made of this server's samples, if it has made one lately. Blocks of this program are named by the end of their samples, and
- * those of Thanos by the time at which they were written. Thanos may remove replica labels, so a block with a part of the labels counts, too.
+ * The newest block that another compactor has made of this server's samples, if it has made one lately.
+ * Blocks of this program are named by the end of their samples, and those of Thanos by the time at which they were written.
+ * Thanos may remove replica labels, so a block with a part of the labels counts, too.
  */
 export function blockOfOtherCompactor({ entries }: Catalog, labels: Labels, nowMs: number): CatalogEntry | null {
   const own = new Set<string>()

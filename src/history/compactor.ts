@@ -37,7 +37,9 @@ export type CompactorDependencies = Readonly<{
   node?: string
 }>
 
-/** `empty`: the old blocks have no samples, or none that are numbers. `failed`: these blocks are to blame; each of the others can be read. */
+/**
+ * `empty`: the old blocks have no samples, or none that are numbers. `failed`: these blocks are to blame; each of the others can be read.
+ */
 export type CompactionResult =
   Readonly<{ kind: 'written' }> | Readonly<{ kind: 'empty' }> | Readonly<{ kind: 'failed'; blamed: readonly string[]; why: string }>
 

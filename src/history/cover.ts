@@ -1,5 +1,6 @@
-// Which blocks are read for a range of time: for each moment, those with the coarsest resolution that is fine enough. Finer blocks fill the gaps, and coarser blocks the rest,
-// so that a graph that is zoomed in shows fewer points rather than none. Source: thanos pkg/store/bucket.go, bucketBlockSet.getFor, which leaves the last gaps empty.
+// Which blocks are read for a range of time: for each moment, those with the coarsest resolution that is fine enough.
+// Finer blocks fill the gaps, and coarser blocks the rest, so that a graph that is zoomed in shows fewer points rather than none.
+// Source: thanos pkg/store/bucket.go, bucketBlockSet.getFor, which leaves the last gaps empty.
 import { appendAll } from '../base/append-all.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 

@@ -1,5 +1,5 @@
-// What has been fetched of a bucket's objects, in sparse files below one directory: page by page, up to a number of bytes. Readers ask for bytes without waiting; where
-// some are missing, they say which (MissingBytes), the bytes are fetched, and the reader asks again.
+// What has been fetched of a bucket's objects, in sparse files below one directory: page by page, up to a number of bytes. Readers ask for
+// bytes without waiting; where some are missing, they say which (MissingBytes), the bytes are fetched, and the reader asks again.
 import { PromhiveError } from '../base/errors.ts'
 import type { Disk, DiskFile } from '../ports/disk.ts'
 import { pageBytes, type PagedFiles } from '../tsdb/block/pages.ts'

@@ -45,7 +45,10 @@ export class Fetcher {
     })
   }
 
-  /** Runs a synchronous reader; when bytes are missing, fetches them and runs the reader again. @param aheadBytes fetched after the missing bytes. */
+  /**
+   * Runs a synchronous reader; when bytes are missing, fetches them and runs the reader again.
+   * @param aheadBytes fetched after the missing bytes.
+   */
   async reading<T>(work: () => T, signal: Cancellation, aheadBytes = 0): Promise<T> {
     for (let round = 0; ; round++) {
       try {
@@ -93,7 +96,10 @@ export function joined(ranges: Iterable<ByteRange>, gapMax = gapBytesMax): ByteR
   return out
 }
 
-/** Joins ranges over gaps as wide as possible, while no more than about four times the needed bytes are fetched: few requests, but no gigabytes for a few series. */
+/**
+ * Joins ranges over gaps as wide as possible, while no more than about four times the needed bytes are fetched: few requests, but no
+ * gigabytes for a few series.
+ */
 export function joinedSparingly(ranges: readonly ByteRange[]): ByteRange[] {
   const bytesOf = (some: readonly ByteRange[]): number => some.reduce((sum, { length }) => sum + length, 0)
   const bytesMax = bytesOf(ranges) * 4 + gapBytesMax

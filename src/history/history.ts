@@ -170,7 +170,10 @@ export class History {
     this.#deps.listed?.(this.status())
   }
 
-  /** Lists the bucket now, or waits for the list that is being made. The first call also starts listing at regular intervals, even if it fails. */
+  /**
+   * Lists the bucket now, or waits for the list that is being made.
+   * The first call also starts listing at regular intervals, even if it fails.
+   */
   list(): Promise<void> {
     this.#listing ??= this.#list().finally(() => {
       this.#listing = null
@@ -209,7 +212,11 @@ export class History {
     return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.labelTexts(question, late))
   }
 
-  /** Merges some blocks of this server or downsamples one, if any are due, and removes old ones. Throws as the bucket and the disk do; then compaction pauses for an hour. @returns whether there may be more to do at once. */
+  /**
+   * Merges some blocks of this server or downsamples one, if any are due, and removes old ones.
+   * Throws as the bucket and the disk do; then compaction pauses for an hour.
+   * @returns whether there may be more to do at once.
+   */
   async compact(): Promise<boolean> {
     if (this.#listedMs === null || !(await this.#maintenance.run(this.#catalog, this.#identity.externalLabels))) return false
     await this.list()
@@ -262,7 +269,10 @@ export class History {
     }
   }
 
-  /** Time up to which this server itself has uploaded samples. Blocks of its replicas do not count, nor do blocks that a wrong clock has dated in the future. */
+  /**
+   * Time up to which this server itself has uploaded samples.
+   * Blocks of its replicas do not count, nor do blocks that a wrong clock has dated in the future.
+   */
   #uploadedUntilMs(): number {
     const latestMs = this.#deps.clock.nowMs() + futureMsMax
     return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
@@ -287,7 +297,10 @@ export class History {
     return ageMs > this.#options.listEveryMs + outdatedMs
   }
 
-  /** Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them: then they are missing from the answer. */
+  /**
+   * Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them:
+   * then they are missing from the answer.
+   */
   #withUnlisted({ selectors, ownUntilMs }: HistoryRequest, response: HistoryResponse): HistoryResponse {
     if (this.#options.node === undefined || !this.#isOutdated) return response
     const listedUntilMs = this.#reader.endMs(true)
@@ -296,7 +309,10 @@ export class History {
     return { ...response, missing: response.missing.map((parts, i) => [...parts, ...unlisted[i]!]) }
   }
 
-  /** Stops reading after `timeoutMs`; samples that a slow bucket has not delivered by then are missing. Throws QUERY_CANCELED if the query was canceled. */
+  /**
+   * Stops reading after `timeoutMs`; samples that a slow bucket has not delivered by then are missing.
+   * Throws QUERY_CANCELED if the query was canceled.
+   */
   async #inTime<T>(timeoutMs: number, signal: Cancellation, read: (late: Cancellation) => Promise<T>): Promise<T> {
     const late = new Cancel()
     const end = (): void => late.cancel()

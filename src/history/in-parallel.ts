@@ -1,4 +1,7 @@
-/** Works through a list, at most `atOnce` items at a time. After an error no further item is begun; rejects with the first error when the running ones have ended. */
+/**
+ * Works through a list, at most `atOnce` items at a time.
+ * After an error no further item is begun; rejects with the first error when the running ones have ended.
+ */
 export async function inParallel<T>(items: readonly T[], atOnce: number, work: (item: T) => Promise<unknown>): Promise<void> {
   let next = 0
   let failed = false

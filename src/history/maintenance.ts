@@ -1,7 +1,8 @@
-// Maintains this server's part of the bucket, one job at a time: merges blocks, downsamples them, and removes those that are covered or too old.
+// Maintains this server's part of the bucket, one job at a time: merges blocks, downsamples them,
+// and removes those that are covered or too old.
 //
-// A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are marked, so that neither this compactor nor
-// that of Thanos tries them again. A failure of the bucket or of the disk pauses everything.
+// A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are
+// marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses everything.
 import { messageOf } from '../base/errors.ts'
 import { printLabels, type Labels } from '../model/labels.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'

@@ -1,4 +1,5 @@
-// Reads series from a bucket for a query: chooses the blocks, gives the series the labels that users see, and reports what could not be read.
+// Reads series from a bucket for a query: chooses the blocks, gives the series the labels that users see,
+// and reports what could not be read.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { labelPairs, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
@@ -44,7 +45,10 @@ export type MissingPart = TimeRange & Readonly<{ why: string; isGone?: boolean }
 export type HistoryResponse = Readonly<{
   series: readonly (readonly HistorySeries[])[]
   missing: readonly (readonly MissingPart[])[]
-  /** Time up to which this server's samples are downsampled. Samples of that time from its own storage must be left out, or they count twice. −∞: none are. */
+  /**
+   * Time up to which this server's samples are downsampled.
+   * Samples of that time from its own storage must be left out, or they count twice. −∞: none are.
+   */
   coarseUntilMs: readonly number[]
 }>
 

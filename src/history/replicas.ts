@@ -1,5 +1,5 @@
-// Merges the samples that several replicas have scraped of one series: takes those of one replica until it has a gap, then those of another. Source: thanos pkg/dedup/iter.go,
-// dedupSeriesIterator, with the same results.
+// Merges the samples that several replicas have scraped of one series: takes those of one replica until it has a gap, then those of
+// another. Source: thanos pkg/dedup/iter.go, dedupSeriesIterator, with the same results.
 import { SampleColumns } from '../model/samples.ts'
 import { copySample } from '../tsdb/chunks/encode.ts'
 
@@ -7,8 +7,8 @@ import { copySample } from '../tsdb/chunks/encode.ts'
 const firstPenaltyMs = 5_000
 
 /**
- * Merges the samples of two replicas. Switches to the other replica only after a gap of more than twice the last distance between samples, so that the
- * result has no more samples than one replica.
+ * Merges the samples of two replicas. Switches to the other replica only after a gap of more than twice the last distance between samples,
+ * so that the result has no more samples than one replica.
  */
 export function chosen(a: SampleColumns, b: SampleColumns): SampleColumns {
   const out = new SampleColumns(Math.max(a.length, b.length))

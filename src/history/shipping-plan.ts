@@ -1,10 +1,13 @@
-// Chooses the windows that the storage copies into one block each, for the upload: those after the newest samples in the bucket, oldest first, a few at a time.
+// Chooses the windows that the storage copies into one block each, for the upload: those after the newest samples in the bucket,
+// oldest first, a few at a time.
 import { largest } from '../base/extremes.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { wholeUlid, type WholeBlock } from '../tsdb/compact/whole-blocks.ts'
 
-/** Most copies that wait for their upload. While a bucket is unreachable, more copies could take as much disk space as the storage itself. */
+/**
+ * Most copies that wait for their upload. While a bucket is unreachable, more copies could take as much disk space as the storage itself.
+ */
 const waitingMax = 12
 
 export type ShippingState = Readonly<{

@@ -1,5 +1,6 @@
-// Uploads the copies of windows that wait in a directory, oldest first, and removes each when the bucket lists it whole. The list of the bucket shows which uploads are
-// complete, so after a crash at most one block is uploaded again. In a hive another node may have uploaded a window meanwhile; then the copy here is not needed.
+// Uploads the copies of windows that wait in a directory, oldest first, and removes each when the bucket lists it whole.
+// The list of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again.
+// In a hive another node may have uploaded a window meanwhile; then the copy here is not needed.
 import type { Logger } from '../base/logger.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -48,7 +49,10 @@ export class Uploader {
     })
   }
 
-  /** Uploads all waiting blocks, unless an upload is already running. Throws as the bucket does; the remaining blocks wait for the next call. */
+  /**
+   * Uploads all waiting blocks, unless an upload is already running.
+   * Throws as the bucket does; the remaining blocks wait for the next call.
+   */
   run(labels: Labels): Promise<void> {
     this.#running ??= this.#run(labels).finally(() => (this.#running = null))
     return this.#running

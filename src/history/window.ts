@@ -1,5 +1,6 @@
-// One window of a hive for the bucket: the blocks that its nodes have written of it become one. Several nodes may do this for the same window, because none of them
-// has to be the only one. Their blocks have different names, since their bytes may differ, and one source, so that readers and compactors drop all but one.
+// One window of a hive for the bucket: the blocks that its nodes have written of it become one.
+// Several nodes may do this for the same window, because none of them has to be the only one.
+// Their blocks have different names, since their bytes may differ, and one source, so that readers and compactors drop all but one.
 import type { Labels } from '../model/labels.ts'
 import { printLabels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'

@@ -1,4 +1,5 @@
-// rate, increase, delta, irate, idelta, resets and changes over windows. The results are bit for bit those of prometheus promql/functions.go.
+// rate, increase, delta, irate, idelta, resets and changes over windows.
+// The results are bit for bit those of prometheus promql/functions.go.
 // Overlapping windows cost no more than others, because counter resets are found once for each series.
 import type { WindowFrame } from './window.ts'
 
@@ -213,9 +214,10 @@ function startedAfter(limit: number, start: number, time: number): boolean {
 }
 
 /**
- * The growth between the bounds of the range. Values at the bounds are those of samples outside of it (anchored), or interpolated (smoothed). With start times, a counter has
- * the value 0 at its start.
- * Here, windows also have the samples of `lookbackMs` before the range and, if smoothed, after it. start and end are the bounds of the range in the query.
+ * The growth between the bounds of the range. Values at the bounds are those of samples outside of it (anchored), or interpolated
+ * (smoothed). With start times, a counter has the value 0 at its start.
+ * Here, windows also have the samples of `lookbackMs` before the range and, if smoothed,
+ * after it. start and end are the bounds of the range in the query.
  */
 export function extendedGrowth(
   frame: WindowFrame,

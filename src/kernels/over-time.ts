@@ -1,6 +1,7 @@
 // The *_over_time functions for floats. Source of the arithmetic: prometheus promql/functions.go.
-// Results are carried from window to window where possible: minima and maxima with a monotone queue, sums of whole numbers with prefix sums (which are exact), and
-// quantiles with a sorted window. Sums of fractions are computed anew for each window, unless windows overlap so much that sums of blocks are faster.
+// Results are carried from window to window where possible: minima and maxima with a monotone queue, sums of whole numbers with prefix sums
+// (which are exact), and quantiles with a sorted window. Sums of fractions are computed anew for each window, unless windows overlap so
+// much that sums of blocks are faster.
 import { selectNth, smallestFirst } from './select.ts'
 import type { WindowFrame } from './window.ts'
 
@@ -44,7 +45,8 @@ export function edgeTime(frame: WindowFrame, from: number, to: number, last: boo
 }
 
 /**
- * Minimum (sign −1) or maximum (sign 1) of each window, NaN only if all values are. With `asTime`, the time in seconds of the last sample with this value.
+ * Minimum (sign −1) or maximum (sign 1) of each window, NaN only if all values are.
+ * With `asTime`, the time in seconds of the last sample with this value.
  * O(samples + windows).
  */
 export function extremeOverTime(frame: WindowFrame, from: number, to: number, sign: 1 | -1, asTime: boolean): void {
@@ -72,7 +74,9 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
   }
 }
 
-/** Writes prefix sums of whole numbers into `into[0 … length]`. Returns false if a value is not whole, or if a sum is too large to be exact. */
+/**
+ * Writes prefix sums of whole numbers into `into[0 … length]`. Returns false if a value is not whole, or if a sum is too large to be exact.
+ */
 function wholePrefixSums(values: Float64Array, length: number, into: Float64Array): boolean {
   let sum = 0
   let size = 0
@@ -91,7 +95,10 @@ const blockLength = 32
 /** If each sample belongs to at least this many windows on average, windows are summed by blocks. */
 const overlapMax = 64
 
-/** Kahan–Neumaier sum of each window or, with `mean`, its mean: the sum divided by the count, or computed incrementally if the sum would overflow. */
+/**
+ * Kahan–Neumaier sum of each window or, with `mean`, its mean: the sum divided by the count,
+ * or computed incrementally if the sum would overflow.
+ */
 export function sumOverTime(frame: WindowFrame, from: number, to: number, mean: boolean): void {
   const { values, lo, hi, out, present, base, length, numbers } = frame
   if (wholePrefixSums(values, length, numbers)) {
@@ -349,7 +356,8 @@ export function quantileOf(phi: number, sorted: Float64Array, size: number, nans
   const weight = rank - floor
   const low = lower < nans ? NaN : sorted[from + lower - nans]!
   const high = upper < nans ? NaN : sorted[from + upper - nans]!
-  // An exact rank needs no interpolation, in which an infinite neighbour times 0 would give NaN. Equal values must not be changed by rounding
+  // An exact rank needs no interpolation, in which an infinite neighbour times 0 would give NaN.
+  // Equal values must not be changed by rounding
   if (weight === 0 || Object.is(low, high)) return low
   return low * (1 - weight) + high * weight
 }

@@ -13,7 +13,9 @@ export class WindowFrame {
   steps = 0
   lo = new Uint32Array(0)
   hi = new Uint32Array(0)
-  /** End of window 0 in ms. Window k ends stepMs · k later, and is left-open: (end − rangeMs, end]. stepMs is 0 if all windows are the same. */
+  /**
+   * End of window 0 in ms. Window k ends stepMs · k later, and is left-open: (end − rangeMs, end]. stepMs is 0 if all windows are the same.
+   */
   firstEndMs = 0
   stepMs = 0
   rangeMs = 0

@@ -9,7 +9,9 @@ export type DefaultMetricsOptions = Readonly<{
   gcDurationBuckets?: readonly number[]
   /** How often the delay of the event loop is measured. Each measurement wakes the process. */
   eventLoopResolutionMs?: number
-  /** Adds gauges of prom-client whose names end in `_total`. Some dashboards use them, but `promtool check metrics` complains about them. */
+  /**
+   * Adds gauges of prom-client whose names end in `_total`. Some dashboards use them, but `promtool check metrics` complains about them.
+   */
   totals?: boolean
 }>
 

@@ -10,8 +10,8 @@ import type { Format, MetricRegistry } from '../client/registry.ts'
 
 export type HandlerOptions = Readonly<{
   /**
-   * What to do if metrics cannot be collected: answer 500 with the reason (`fail`, the default), show the others (`continue`), or reject, so that the program
-   * handles the error (`throw`).
+   * What to do if metrics cannot be collected: answer 500 with the reason (`fail`, the default), show the others (`continue`), or reject,
+   * so that the program handles the error (`throw`).
    */
   onFailure?: 'fail' | 'continue' | 'throw'
   /** Called for each error. */
@@ -20,7 +20,10 @@ export type HandlerOptions = Readonly<{
   compression?: boolean
   /** Limit of simultaneous scrapes. Further ones are answered with 503. 0, the default: no limit. */
   requestsMax?: number
-  /** Collectors that take longer are left out. If Prometheus waits for a shorter time, that counts. 0, the default: as long as Prometheus waits. */
+  /**
+   * Collectors that take longer are left out.
+   * If Prometheus waits for a shorter time, that counts. 0, the default: as long as Prometheus waits.
+   */
   timeoutMs?: number
   /** Formats in addition to text. All by default. */
   formats?: readonly Format[]

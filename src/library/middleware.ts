@@ -20,7 +20,10 @@ type FastifyApp = {
 }
 
 export type RequestMetrics = Readonly<{
-  /** Wraps a listener of node:http. @param routeOf returns the name of the route. Using the path itself would create an unlimited number of series. */
+  /**
+   * Wraps a listener of node:http.
+   * @param routeOf returns the name of the route. Using the path itself would create an unlimited number of series.
+   */
   wrap: (
     listener: (request: IncomingMessage, response: ServerResponse) => unknown,
     routeOf?: (request: IncomingMessage) => string,
@@ -31,7 +34,10 @@ export type RequestMetrics = Readonly<{
   fastify: (app: FastifyApp, options: unknown, done: () => void) => void
 }>
 
-/** Adds `http_request_duration_seconds` and `http_requests_in_flight`, which measure all requests that pass through one of the returned functions. */
+/**
+ * Adds `http_request_duration_seconds` and `http_requests_in_flight`,
+ * which measure all requests that pass through one of the returned functions.
+ */
 export function requestMetrics(registry: MetricRegistry, options: RequestMetricsOptions = {}): RequestMetrics {
   const { prefix = '', buckets, native } = options
   const duration = registry.histogram({

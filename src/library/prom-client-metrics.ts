@@ -1,4 +1,5 @@
-// Counter, Gauge, Histogram and Summary with the arguments, defaults and global registry of prom-client, based on the metrics of src/client.
+// Counter, Gauge, Histogram and Summary with the arguments, defaults and global registry of prom-client,
+// based on the metrics of src/client.
 import { Desc } from '../client/desc.ts'
 import { defaultBuckets, HistogramMetric } from '../client/histogram-metric.ts'
 import type { LabelObject } from '../client/label-table.ts'
@@ -49,7 +50,10 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
   readonly aggregator: Aggregator
   readonly instrument: I
   protected readonly hasExemplars: boolean
-  /** Called before each scrape. Declared as a method, because a subclass could not define a method in place of a property. It may be assigned as well. */
+  /**
+   * Called before each scrape. Declared as a method, because a subclass could not define a method in place of a property.
+   * It may be assigned as well.
+   */
   collect?(): unknown
   constructor(kind: MetricTypeName, config: MetricConfiguration<T, never>, make: (desc: Desc) => I) {
     if (!isObject(config)) throw new TypeError('constructor expected a config object')

@@ -4,17 +4,23 @@ import type { Labels } from './labels.ts'
 /** Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned 32-bit number. */
 export type SeriesHandle = number
 
-/** The only way to write to the storage, used by scrapes, rules and remote write. Every sample is written to the log before it is applied. */
+/**
+ * The only way to write to the storage, used by scrapes, rules and remote write. Every sample is written to the log before it is applied.
+ */
 export interface Appender {
-  /** Opens a handle for a label set. This is fast enough for each new line of a scrape. Opening the same labels twice gives two handles for one series. */
+  /**
+   * Opens a handle for a label set. This is fast enough for each new line of a scrape.
+   * Opening the same labels twice gives two handles for one series.
+   */
   open(labels: Labels): SeriesHandle
   /** Like `open`, with canonical label bytes (src/model/label-bytes.ts), for callers that have no strings. The bytes are copied. */
   openBytes(labels: Uint8Array): SeriesHandle
   /** Releases a handle, which must not be used again. Earlier appends are not affected. */
   release(handle: SeriesHandle): void
   /**
-   * Appends a batch. The batch is copied before the call returns, so the caller may reuse its columns at once. Resolves when the batch is durable and, unless this takes
-   * too long, applied. Rejects with PromhiveError STORAGE_FULL or UNAVAILABLE; the batch may then be stored or not.
+   * Appends a batch. The batch is copied before the call returns, so the caller may reuse its columns at once.
+   * Resolves when the batch is durable and, unless this takes too long, applied. Rejects with PromhiveError STORAGE_FULL or UNAVAILABLE;
+   * the batch may then be stored or not.
    */
   append(batch: SampleBatch): Promise<AppendResult>
 }

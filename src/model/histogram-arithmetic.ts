@@ -1,4 +1,5 @@
-// Arithmetic of native histograms. Every operation returns a new histogram and leaves its arguments unchanged, so that samples can be shared.
+// Arithmetic of native histograms. Every operation returns a new histogram and leaves its arguments unchanged,
+// so that samples can be shared.
 // Source: prometheus model/histogram/float_histogram.go. Sums are compensated (Kahan–Neumaier) wherever Prometheus does so.
 import { counterReset, customBucketsSchema, type CounterReset, type Histogram, type Span } from './histogram.ts'
 import { bucketBound, exponentialBound, isExponentialSchema } from './histogram-bounds.ts'
@@ -360,7 +361,8 @@ export function copyToSchema(histogram: Histogram, schema: number): Histogram {
 }
 
 /**
- * Removes empty buckets. Up to `emptyMax` consecutive empty buckets between populated ones are kept (or inserted), so that fewer spans are needed.
+ * Removes empty buckets. Up to `emptyMax` consecutive empty buckets between populated ones are kept (or inserted),
+ * so that fewer spans are needed.
  */
 export function compact(histogram: Histogram, emptyMax = 0): Histogram {
   const positive = compactSide(histogram.positiveSpans, histogram.positiveBuckets, emptyMax)

@@ -3,9 +3,9 @@
 //   exponential schema s in −4 … 8: bucket i is (base^(i−1), base^i] with base = 2^(2^−s); the boundary of i is 2^(i / 2^s)
 //   custom buckets (schema −53):    bucket i is (bounds[i−1], bounds[i]], the first from −Inf, the last to +Inf
 //
-// Source: prometheus model/histogram/generic.go. The fractions of schema 8 are computed once with big integers; lower schemas use every 2nd, 4th, … of them. The numbers in
-// Prometheus' own table differ from the nearest doubles by up to four units in the last place. Since answers show all digits of the boundaries, these deviations are
-// applied.
+// Source: prometheus model/histogram/generic.go. The fractions of schema 8 are computed once with big integers; lower schemas use every
+// 2nd, 4th, … of them. The numbers in Prometheus' own table differ from the nearest doubles by up to four units in the last place.
+// Since answers show all digits of the boundaries, these deviations are applied.
 import { customBucketsSchema } from './histogram.ts'
 
 export const exponentialSchemaMin = -4

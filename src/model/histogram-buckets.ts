@@ -1,6 +1,6 @@
 // The buckets of a native histogram, by index, or as (lower, upper, count) from the lowest to the highest.
-// Chunks and protocols have spans, which are converted to explicit indexes here. The indexes are cached for each list of spans, because all samples of a chunk
-// share one.
+// Chunks and protocols have spans, which are converted to explicit indexes here. The indexes are cached for each list of spans, because all
+// samples of a chunk share one.
 import { assert } from '../base/assert.ts'
 import { customBucketsSchema, type Histogram, type Span } from './histogram.ts'
 import { bucketBound, reducedIndex } from './histogram-bounds.ts'
@@ -108,8 +108,8 @@ export class BucketList {
     this.inclusive = new Uint8Array(capacity)
   }
   /**
-   * Fills the list with all buckets: negative ones from the lowest, the zero bucket if its count is above 0, then positive ones. Buckets that overlap the
-   * zero bucket are cut at the zero threshold, as in Prometheus' AllBucketIterator.
+   * Fills the list with all buckets: negative ones from the lowest, the zero bucket if its count is above 0, then positive ones.
+   * Buckets that overlap the zero bucket are cut at the zero threshold, as in Prometheus' AllBucketIterator.
    */
   fill(histogram: Histogram): void {
     const { schema, zeroThreshold, customBounds } = histogram

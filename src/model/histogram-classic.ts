@@ -14,7 +14,10 @@ export function classicPart(name: string): { part: ClassicSuffix; base: string }
   return null
 }
 
-/** Collects one classic histogram. Buckets may be added in any order; among equal bounds, the first one counts. `clear` makes the object ready for the next histogram. */
+/**
+ * Collects one classic histogram. Buckets may be added in any order; among equal bounds, the first one counts.
+ * `clear` makes the object ready for the next histogram.
+ */
 export class ClassicHistogram {
   #bounds: number[] = []
   #counts: number[] = []

@@ -7,8 +7,8 @@ import type { SampleColumns } from './samples.ts'
 const sides = [true, false] as const
 
 /**
- * Whether the counter was reset between `previous` and `current`. If the hint does not tell, this is the case if a count fell, a populated bucket
- * disappeared, the resolution rose, or the zero bucket shrank.
+ * Whether the counter was reset between `previous` and `current`. If the hint does not tell, this is the case if a count fell, a populated
+ * bucket disappeared, the resolution rose, or the zero bucket shrank.
  */
 export function detectReset(current: Histogram, previous: Histogram): boolean {
   if (current.counterReset === counterReset.reset) return true
@@ -74,7 +74,10 @@ function plainSums(histogram: Histogram, bounds: Float64Array): Float64Array {
   return out
 }
 
-/** Removes hints about counter resets after samples were inserted, because the hints refer to the previous sample. Hints for gauges are kept. */
+/**
+ * Removes hints about counter resets after samples were inserted, because the hints refer to the previous sample.
+ * Hints for gauges are kept.
+ */
 export function forgetResets({ histograms, length }: SampleColumns, from: number): void {
   if (histograms === null) return
   for (let i = from; i < length; i++) {

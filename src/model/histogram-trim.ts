@@ -1,12 +1,13 @@
-// PromQL's `</` and `>/`, which remove the observations above or below a value from a histogram. A bucket that contains the value is divided by
-// interpolation, and the sum is estimated from the middles of the buckets. Source: prometheus FloatHistogram.TrimBuckets.
+// PromQL's `</` and `>/`, which remove the observations above or below a value from a histogram. A bucket that contains the value is
+// divided by interpolation, and the sum is estimated from the middles of the buckets. Source: prometheus FloatHistogram.TrimBuckets.
 import type { Histogram } from './histogram.ts'
 import { compact, usesCustomBuckets, type MutableHistogram } from './histogram-arithmetic.ts'
 import { bucketBound } from './histogram-bounds.ts'
 import { sideOf } from './histogram-buckets.ts'
 
 /**
- * The share of a bucket's observations below v, which is within the bucket: interpolated linearly, or on a logarithmic scale for exponential buckets.
+ * The share of a bucket's observations below v, which is within the bucket: interpolated linearly,
+ * or on a logarithmic scale for exponential buckets.
  */
 export function fractionBelow(lower: number, upper: number, v: number, linear: boolean): number {
   if (linear) return (v - lower) / (upper - lower)

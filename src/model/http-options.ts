@@ -77,7 +77,9 @@ export type OAuth2Options = Readonly<{
 
 export const defaultHttpClientOptions: HttpClientOptions = { followRedirects: true, enableHttp2: true }
 
-/** The proxy of the environment. Metadata services of clouds are asked without a proxy, because they would answer about the proxy's machine. */
+/**
+ * The proxy of the environment. Metadata services of clouds are asked without a proxy, because they would answer about the proxy's machine.
+ */
 export const environmentProxy = {
   proxyFromEnvironment: true,
   noProxy: '169.254.0.0/16,fd00:ec2::/32,metadata.google.internal',

@@ -218,7 +218,10 @@ export function readyText(write: (out: JsonBytes) => void): ReadyText {
   return { view: viewOf(bytes), length: out.length }
 }
 
-/** Longest text of a sample value with its quotes: 17 digits, a sign, a point, and up to 5 zeros before or 4 behind the digits, or an exponent. */
+/**
+ * Longest text of a sample value with its quotes: 17 digits, a sign, a point, and up to 5 zeros before or 4 behind the digits,
+ * or an exponent.
+ */
 export const sampleBytesMax = 40
 
 /** Writes the digits of a whole number ≥ 0 below 2^53. Returns their end. */
@@ -255,7 +258,8 @@ export function writeSample(bytes: Uint8Array, start: number, value: number): nu
       bytes[at++] = 34
       return at
     }
-    // Numbers with up to 6 decimals: if the value in millionths is a whole number below 10^15 that gives the same double, its digits are the shortest
+    // Numbers with up to 6 decimals: if the value in millionths is a whole number below 10^15 that gives the same double,
+    // its digits are the shortest
     if (size < 1e9 && size >= 1e-6) {
       const millionths = Math.round(size * 1e6)
       if (millionths / 1e6 === size) {

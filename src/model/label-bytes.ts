@@ -2,8 +2,8 @@
 //
 //   ┌ name length <uvarint> │ name <UTF-8> │ value length <uvarint> │ value <UTF-8> ┐ … per label, in byte order of the names
 //
-// Series are announced to the storage, looked up, and assigned to shards in this form. So neither scraping nor remote write needs JavaScript strings for a
-// series that is already known.
+// Series are announced to the storage, looked up, and assigned to shards in this form.
+// So neither scraping nor remote write needs JavaScript strings for a series that is already known.
 import { ByteReader, ByteWriter } from '../base/bytes.ts'
 import { limits } from '../base/limits.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -75,7 +75,8 @@ function finishHash(hash: number, rest: number, length: number): number {
 }
 
 /**
- * The hash that assigns a series to a shard. It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard.
+ * The hash that assigns a series to a shard.
+ * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard.
  * The writer must have canonical label bytes.
  */
 export function placementHash({ bytes, view, length: end }: ByteWriter): number {

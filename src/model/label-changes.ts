@@ -22,7 +22,10 @@ export function overrideLabels(labels: Labels, changes: LabelChanges): Labels {
   return out
 }
 
-/** Merges lists of changes, sorted by name. If a name occurs several times, the last list wins. Empty values are kept, because they remove labels. */
+/**
+ * Merges lists of changes, sorted by name. If a name occurs several times, the last list wins.
+ * Empty values are kept, because they remove labels.
+ */
 export function mergePairs(...lists: readonly LabelChanges[]): LabelChanges {
   const merged = new Map<string, string>()
   for (const list of lists) for (let i = 0; i < list.length; i += 2) merged.set(list[i]!, list[i + 1]!)

@@ -1,4 +1,5 @@
-// Represents label sets as numbers during a query. Each distinct name or value has an id, and a label set is the list of its ids, sorted by name.
+// Represents label sets as numbers during a query.
+// Each distinct name or value has an id, and a label set is the list of its ids, sorted by name.
 import type { Labels } from './labels.ts'
 import type { SeriesSet } from './samples.ts'
 

@@ -1,4 +1,5 @@
-// Sorts many label sets: groups them by their first text, sorts the groups, and continues within each group. Texts repeat, so only a few have to be compared.
+// Sorts many label sets: groups them by their first text, sorts the groups, and continues within each group.
+// Texts repeat, so only a few have to be compared.
 import { labelTexts } from './label-texts.ts'
 import { compareLabels, compareText, type Labels } from './labels.ts'
 

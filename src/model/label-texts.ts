@@ -1,5 +1,6 @@
-// Keeps the JSON of label sets that answers contain repeatedly: dashboards ask for the same series every few seconds. A label set never changes, so its JSON is found by the object
-// itself. Only label sets that were announced with `expect` are kept, because most others are made anew for each query.
+// Keeps the JSON of label sets that answers contain repeatedly: dashboards ask for the same series every few seconds.
+// A label set never changes, so its JSON is found by the object itself. Only label sets that were announced with `expect` are kept, because
+// most others are made anew for each query.
 import { growTo } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 

@@ -8,8 +8,8 @@ export const emptyLabels: Labels = []
 export const metricNameLabel = '__name__'
 
 /**
- * Compares texts by their UTF-8 bytes, which is the order of code points. JavaScript's `<` compares UTF-16 units. The results differ only if a surrogate is compared with
- * a larger unit, so these cases are handled separately.
+ * Compares texts by their UTF-8 bytes, which is the order of code points. JavaScript's `<` compares UTF-16 units.
+ * The results differ only if a surrogate is compared with a larger unit, so these cases are handled separately.
  */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0

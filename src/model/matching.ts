@@ -1,4 +1,5 @@
-// Compiles label matchers. Plain patterns are tested with string operations, all others with RE2. Also provides information for looking up values in an index.
+// Compiles label matchers. Plain patterns are tested with string operations, all others with RE2.
+// Also provides information for looking up values in an index.
 
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
@@ -16,7 +17,10 @@ export interface CompiledMatcher {
    * Without duplicates, in the order of the text. '' may be among them.
    */
   readonly setMatches: readonly string[] | null
-  /** For `=~`, all passing values start with this prefix. For `!~`, all values that do not start with it pass. '' if there is no such prefix. */
+  /**
+   * For `=~`, all passing values start with this prefix.
+   * For `!~`, all values that do not start with it pass. '' if there is no such prefix.
+   */
   readonly prefix: string
   /** Whether an absent label passes. */
   readonly isEmptyMatch: boolean
@@ -49,7 +53,10 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatcher[]
   return matchers.map(compileMatcher)
 }
 
-/** Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their queries. The oldest are removed first. */
+/**
+ * Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their queries.
+ * The oldest are removed first.
+ */
 const remembered = new Map<string, CompiledMatcher>()
 const rememberedMax = 256
 const rememberedLengthMax = 4096

@@ -46,7 +46,10 @@ export function parseMoment(text: string): Moment | null {
   return Object.freeze(moment)
 }
 
-/** Formats a time in its own time zone like RFC 3339, without zeros at the end of the fraction: `2026-01-02T03:04:05.81Z`. @see Go time.RFC3339Nano */
+/**
+ * Formats a time in its own time zone like RFC 3339, without zeros at the end of the fraction: `2026-01-02T03:04:05.81Z`.
+ * @see Go time.RFC3339Nano
+ */
 export function printMoment({ ms, nanos, offsetMinutes }: Moment): string {
   const two = (value: number): string => String(value).padStart(2, '0')
   const local = ms + offsetMinutes * 60_000

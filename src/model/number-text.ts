@@ -46,7 +46,10 @@ export function formatFloatE(value: number): string {
   return writeExponent(sign, digits, point)
 }
 
-/** strconv.FormatFloat(value, 'g', -1, 64), fmt's `%v` and `%g`, and the text exposition: with an exponent below 1e-4 and from 1e6 on, `1e+06`. */
+/**
+ * strconv.FormatFloat(value, 'g', -1, 64), fmt's `%v` and `%g`, and the text exposition: with an exponent below 1e-4 and from 1e6 on,
+ * `1e+06`.
+ */
 export function formatFloatG(value: number): string {
   const size = Math.abs(value)
   if (size >= 1e-4 && size < 1e6) return String(value)
@@ -67,7 +70,8 @@ export function formatSampleValue(value: number): string {
 }
 
 /**
- * strconv.ParseFloat(text, 64): decimal, hexadecimal with a `p` exponent, underscores between digits, `Inf`, `Infinity` and `NaN` in any case.
+ * strconv.ParseFloat(text, 64): decimal, hexadecimal with a `p` exponent, underscores between digits, `Inf`,
+ * `Infinity` and `NaN` in any case.
  * Spaces are not allowed. @returns null if Go returns an error: invalid syntax, or a number that is too large for a float64.
  */
 export function parseGoFloat(text: string): number | null {
@@ -94,7 +98,8 @@ export function goFloatProblem(text: string): string | null {
 }
 
 /**
- * strconv.ParseInt(text, 0, 64) as a float64: decimal, `0x`, `0o`, `0b`, octal with a 0 at the start, underscores between digits or after the prefix.
+ * strconv.ParseInt(text, 0, 64) as a float64: decimal, `0x`, `0o`, `0b`, octal with a 0 at the start,
+ * underscores between digits or after the prefix.
  * @returns null for invalid syntax, or for a number outside of int64.
  */
 export function parseGoInteger(text: string): number | null {

@@ -1,6 +1,9 @@
 import type { Labels } from './labels.ts'
 
-/** Label sets in which each distinct string is stored once, so that they are cheap to send to other threads. Set i has the strings refs[ends[i − 1]] … refs[ends[i]]. */
+/**
+ * Label sets in which each distinct string is stored once, so that they are cheap to send to other threads.
+ * Set i has the strings refs[ends[i − 1]] … refs[ends[i]].
+ */
 export type PackedLabels = Readonly<{ strings: readonly string[]; refs: Uint32Array; ends: Uint32Array }>
 
 export function packLabels(all: readonly Labels[]): PackedLabels {

@@ -1,8 +1,10 @@
-// Recognizes simple patterns, which most matchers have (literals, alternations, `.*`, `.+`, small classes), without the RE2 engine. They can be tested with string
-// operations, and looked up in an index. All other patterns have no shape, and are left to RE2.
+// Recognizes simple patterns, which most matchers have (literals, alternations, `.*`, `.+`, small classes), without the RE2 engine.
+// They can be tested with string operations, and looked up in an index. All other patterns have no shape, and are left to RE2.
 import { appendAll } from '../base/append-all.ts'
 
-/** An alternative of a pattern: literals with wildcards between them. gaps[i] is before literals[i], the last gap behind the last literal. */
+/**
+ * An alternative of a pattern: literals with wildcards between them. gaps[i] is before literals[i], the last gap behind the last literal.
+ */
 export type Glob = Readonly<{
   literals: readonly string[]
   /** literals.length + 1 entries: `none` matches nothing, `any` is `.*`, `some` is `.+`. */

@@ -1,5 +1,5 @@
-// Regular expressions with RE2's syntax and linear time (re2js). They behave like Go's regexp package: error messages, `.` across lines, and
-// replacement templates. Used by matchers, relabelling, label_replace and templates.
+// Regular expressions with RE2's syntax and linear time (re2js). They behave like Go's regexp package: error messages, `.` across lines,
+// and replacement templates. Used by matchers, relabelling, label_replace and templates.
 
 import { RE2JS } from 're2js'
 import { PromhiveError, messageOf } from '../base/errors.ts'
@@ -30,7 +30,8 @@ export interface Regex {
 
 /**
  * Compiles a pattern. Small patterns are cached, so that repeated queries do not compile them again.
- * @param options.anchored the whole text must match, and `.` also matches line ends: `^(?s:…)$`, as in matchers, relabelling and label_replace.
+ * @param options.anchored the whole text must match, and `.` also matches line ends: `^(?s:…)$`, as in matchers,
+ *   relabelling and label_replace.
  * @throws PromhiveError BAD_REQUEST with Go's message: error parsing regexp: missing closing ): `(a`
  * @see Go regexp.Compile, RE2's syntax page
  */
@@ -58,7 +59,10 @@ export function regexProblem(source: string, options: Readonly<{ anchored?: bool
   }
 }
 
-/** Patterns that are certainly valid. They are not compiled for checking, because a start has many patterns, and compiling takes milliseconds while its code is new. */
+/**
+ * Patterns that are certainly valid. They are not compiled for checking, because a start has many patterns, and compiling takes
+ * milliseconds while its code is new.
+ */
 const plain = /^(?:[\w:/ -]|\.[*+?]?){0,200}$/
 
 /** A limited cache of compiled patterns. The oldest are removed first. */

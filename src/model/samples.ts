@@ -78,7 +78,10 @@ export type SelectQuery = Readonly<{
   tick?: (work: number) => void
 }>
 
-/** The series that a selector has found, without duplicates, in the order of their creation if this is known. Valid until the next `select` on the same source. */
+/**
+ * The series that a selector has found, without duplicates, in the order of their creation if this is known.
+ * Valid until the next `select` on the same source.
+ */
 export interface SeriesSet {
   readonly length: number
   labels(index: number): Labels
@@ -101,7 +104,9 @@ export function moveSample({ times, bits, histograms, startTimes, weights }: Sam
   if (weights !== null) weights[to] = weights[from]!
 }
 
-/** Data that PromQL can query: the head and blocks of a shard, or memory in tests. It is synchronous, because queries run next to the data. */
+/**
+ * Data that PromQL can query: the head and blocks of a shard, or memory in tests. It is synchronous, because queries run next to the data.
+ */
 export interface SeriesSource {
   select(query: SelectQuery): SeriesSet
 }

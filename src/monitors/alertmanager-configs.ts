@@ -1,4 +1,5 @@
-// Watches the AlertmanagerConfigs on the API server, and provides the sections that they add to alertmanager.yml. An unusable one is left out and reported.
+// Watches the AlertmanagerConfigs on the API server, and provides the sections that they add to alertmanager.yml.
+// An unusable one is left out and reported.
 import { messageOf } from '../base/errors.ts'
 import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
 import { kubernetesAccess, type Access } from '../discovery/kubernetes/access.ts'

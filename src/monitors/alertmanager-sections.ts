@@ -1,5 +1,6 @@
-// Converts an AlertmanagerConfig to sections of alertmanager.yml, as prometheus-operator does: names of receivers begin with the names of the namespace and the resource, and
-// its routes and inhibition rules apply only to alerts of its namespace. Source: prometheus-operator pkg/alertmanager/amcfg.go.
+// Converts an AlertmanagerConfig to sections of alertmanager.yml, as prometheus-operator does: names of receivers begin with the names of
+// the namespace and the resource, and its routes and inhibition rules apply only to alerts of its namespace.
+// Source: prometheus-operator pkg/alertmanager/amcfg.go.
 import { isLegacyLabelName } from '../model/labels.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { snakeCase, within, type Assets, type KeyOf, type Section } from './resource.ts'

@@ -1,4 +1,5 @@
-// Dashboards in ConfigMaps, which other charts provide for the sidecar of Grafana's chart. They are found by the same label, and their folder by the same annotation.
+// Dashboards in ConfigMaps, which other charts provide for the sidecar of Grafana's chart.
+// They are found by the same label, and their folder by the same annotation.
 import { kubernetesAccess, type Access } from '../discovery/kubernetes/access.ts'
 import { Collection, type RawObject } from '../discovery/kubernetes/collection.ts'
 import type { DiscoveryPorts } from '../discovery/mechanism.ts'
@@ -70,7 +71,10 @@ export class DashboardMaps {
     this.#ports.kubernetes.release(this.#access)
   }
 
-  /** One file for each key: `ConfigMap shop/dashboards/orders.json`. Throws if no ConfigMaps are known because the API server does not answer. */
+  /**
+   * One file for each key: `ConfigMap shop/dashboards/orders.json`.
+   * Throws if no ConfigMaps are known because the API server does not answer.
+   */
   list(): readonly Listed[] {
     const [problem] = this.#problems.values()
     const found = this.#collections.flatMap((collection) => [...collection.entries()])

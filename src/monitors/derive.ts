@@ -1,4 +1,5 @@
-// Converts one resource to scrape jobs or rule groups, which are checked like those of the configuration file, or gives the reason why it cannot be used.
+// Converts one resource to scrape jobs or rule groups, which are checked like those of the configuration file,
+// or gives the reason why it cannot be used.
 import { PromhiveError } from '../base/errors.ts'
 import type { ConfigFeatures } from '../config/global-config.ts'
 import { parseConfig } from '../config/prometheus-config.ts'
@@ -67,7 +68,10 @@ export function derive(resource: Resource, assets: Assets, options: DeriveOption
   return { jobs: config.scrapeJobs, groups: [], yaml: jobsOf(config.yaml) }
 }
 
-/** With old resource definitions, fields may be missing that this code relies on. The resulting error is reported as a mistake in the resource. */
+/**
+ * With old resource definitions, fields may be missing that this code relies on.
+ * The resulting error is reported as a mistake in the resource.
+ */
 function jobsOfSpec(
   kind: Exclude<MonitorKind, 'PrometheusRule'>,
   resource: Resource,

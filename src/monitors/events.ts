@@ -1,5 +1,5 @@
-// Creates a Kubernetes event for a resource that cannot be used, which `kubectl describe` shows. All nodes of a hive give the event the same name, so the API server keeps
-// only the first.
+// Creates a Kubernetes event for a resource that cannot be used, which `kubectl describe` shows.
+// All nodes of a hive give the event the same name, so the API server keeps only the first.
 import { crc32c } from '../base/crc32c.ts'
 import { utf8Bytes } from '../base/bytes.ts'
 import { messageOf } from '../base/errors.ts'

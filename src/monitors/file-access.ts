@@ -1,5 +1,5 @@
-// Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author could read the token of the
-// service account, and with it every Secret that the pod may read.
+// Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author could read the
+// token of the service account, and with it every Secret that the pod may read.
 import { PromhiveError } from '../base/errors.ts'
 import { snakeCase } from './resource.ts'
 
@@ -10,7 +10,10 @@ export type FileAccess = Readonly<{
   flag: string
 }>
 
-/** Keys of the configuration files whose values are paths. Fields are compared by these names, because most are converted without a list of known ones. */
+/**
+ * Keys of the configuration files whose values are paths.
+ * Fields are compared by these names, because most are converted without a list of known ones.
+ */
 const pathKey = /(?:^|_)(?:files?|file_path|key_path)$/
 /** Maps whose keys the user chooses, such as a label `log_file`. */
 const userMaps = new Set(['labels', 'matchLabels', 'params', 'endpointParams', 'proxyConnectHeader', 'attributes', 'nodeMeta'])

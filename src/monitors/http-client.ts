@@ -1,4 +1,5 @@
-// Converts the HTTP client settings of resources (authentication, TLS, proxies) to keys of prometheus.yml. The result contains the values from Secrets and ConfigMaps.
+// Converts the HTTP client settings of resources (authentication, TLS, proxies) to keys of prometheus.yml.
+// The result contains the values from Secrets and ConfigMaps.
 import { eitherOf, given, sameFields, within, type Assets, type KeyOf, type SecretOrConfigMap, type Section } from './resource.ts'
 
 export type TlsConfig = Readonly<{

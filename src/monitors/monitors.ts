@@ -1,4 +1,5 @@
-// Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without the rules that divide targets between shards. Source:
+// Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without the rules that
+// divide targets between shards. Source:
 // prometheus-operator pkg/prometheus/promcfg.go.
 import { PromhiveError } from '../base/errors.ts'
 import type { Assets, Resource, Section } from './resource.ts'

@@ -3,7 +3,10 @@ import { relabelRules, type Relabeling } from './relabeling.ts'
 import type { Resource, Section } from './resource.ts'
 import type { MonitorSettings } from './settings.ts'
 
-/** Relabelling rules, followed by one that sets the enforced namespace label, if the settings require it, so that earlier rules cannot change it. */
+/**
+ * Relabelling rules, followed by one that sets the enforced namespace label, if the settings require it,
+ * so that earlier rules cannot change it.
+ */
 export function withNamespaceLabel(
   resource: Resource,
   { prometheus }: MonitorSettings,

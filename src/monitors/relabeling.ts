@@ -11,7 +11,9 @@ export type Relabeling = Readonly<{
   action?: string
 }>
 
-/** Position of each rule in its resource, such as `relabelings[0]`, for messages. In the job it differs, because generated rules come first. */
+/**
+ * Position of each rule in its resource, such as `relabelings[0]`, for messages. In the job it differs, because generated rules come first.
+ */
 const places = new WeakMap<Section, string>()
 export const placeOf = (rule: Section | undefined): string | undefined => (rule === undefined ? undefined : places.get(rule))
 

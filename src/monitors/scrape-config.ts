@@ -1,5 +1,6 @@
-// Converts a ScrapeConfig to a scrape job with any service discovery. Its fields have the names of prometheus.yml in camel case: `azureSDConfigs[].subscriptionID` is
-// `azure_sd_configs[].subscription_id`. If a field refers to a key of a Secret, the job gets the value of that key.
+// Converts a ScrapeConfig to a scrape job with any service discovery. Its fields have the names of prometheus.yml in camel case:
+// `azureSDConfigs[].subscriptionID` is `azure_sd_configs[].subscription_id`.
+// If a field refers to a key of a Secret, the job gets the value of that key.
 import { httpClient, type HttpClient } from './http-client.ts'
 import { at } from './monitors.ts'
 import { withNamespaceLabel } from './namespace-label.ts'

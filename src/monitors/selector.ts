@@ -1,5 +1,5 @@
-// Label selectors of Kubernetes: matches them against labels, and converts them to text for the API server and to relabelling rules. Source: apimachinery
-// meta/v1.LabelSelector.
+// Label selectors of Kubernetes: matches them against labels, and converts them to text for the API server and to relabelling rules.
+// Source: apimachinery meta/v1.LabelSelector.
 import { PromhiveError } from '../base/errors.ts'
 import { compareText } from '../model/labels.ts'
 import type { Section } from './resource.ts'
@@ -55,7 +55,10 @@ export function labelNameOf(key: string): string {
   return key.replace(/[^a-zA-Z0-9_]/g, '_')
 }
 
-/** Rules that keep the targets of selected services, pods or ingresses. As in prometheus-operator, the values are used as regular expressions. */
+/**
+ * Rules that keep the targets of selected services, pods or ingresses.
+ * As in prometheus-operator, the values are used as regular expressions.
+ */
 export function selectorRules(resource: 'service' | 'pod' | 'ingress', selector: LabelSelector): Section[] {
   return requirements(selector).map(({ key, operator, values }) => {
     const name = labelNameOf(key)

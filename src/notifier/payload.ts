@@ -2,7 +2,10 @@ import { utf8Bytes } from '../base/bytes.ts'
 import { calendarOf } from '../template/time.ts'
 import type { OutgoingAlert } from './alert.ts'
 
-/** Encodes the body of POST /api/v2/alerts: a JSON list of Alertmanager's PostableAlert. Source: alertmanager api/v2/openapi.yaml, prometheus notifier/util.go. */
+/**
+ * Encodes the body of POST /api/v2/alerts: a JSON list of Alertmanager's PostableAlert.
+ * Source: alertmanager api/v2/openapi.yaml, prometheus notifier/util.go.
+ */
 export function encodeAlerts(alerts: readonly OutgoingAlert[]): Uint8Array {
   return utf8Bytes(
     JSON.stringify(

@@ -132,7 +132,10 @@ function pieceBytes(bytes: number): number {
   return Math.ceil(bytes / step) * step
 }
 
-/** Passes bytes on as they arrive without storing them, for answers that take minutes. The bytes are valid only during the call, which must not throw. */
+/**
+ * Passes bytes on as they arrive without storing them, for answers that take minutes.
+ * The bytes are valid only during the call, which must not throw.
+ */
 export class BodyStream extends BodyBuffer {
   readonly #take: (bytes: Uint8Array) => void
   constructor(take: (bytes: Uint8Array) => void) {

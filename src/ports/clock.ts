@@ -1,4 +1,7 @@
-/** Time and timers. Adapters: node/clock.ts (the machine's clock), simulated/clock.ts (virtual time). test/conformance/clock.ts is the contract. */
+/**
+ * Time and timers. Adapters: node/clock.ts (the machine's clock),
+ * simulated/clock.ts (virtual time). test/conformance/clock.ts is the contract.
+ */
 export interface Clock {
   /** The wall clock in milliseconds since the epoch. It may jump. */
   nowMs(): number
@@ -13,7 +16,10 @@ export interface Timer {
   cancel(): void
 }
 
-/** Time until the wall clock reaches a multiple of `everyMs`. Threads and nodes that do their periodic work at the same moments wake up each other, and servers, less often. */
+/**
+ * Time until the wall clock reaches a multiple of `everyMs`. Threads and nodes that do their periodic work at the same moments wake up each
+ * other, and servers, less often.
+ */
 export function untilMark(clock: Clock, everyMs: number): number {
   return everyMs - (clock.nowMs() % everyMs)
 }

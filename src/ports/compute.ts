@@ -15,11 +15,17 @@ export interface Compute {
 /** A program in two forms: a module for a worker thread, and a function to run inline. */
 export type WorkerEntry = Readonly<{ module: URL; inline: (port: WorkerPort, setup: unknown) => void | Promise<void> }>
 
-/** One end of a connection to a worker. Messages are structured clones; buffers in `transfer` are moved without a copy. Messages arrive asynchronously and in order. */
+/**
+ * One end of a connection to a worker. Messages are structured clones; buffers in `transfer` are moved without a copy.
+ * Messages arrive asynchronously and in order.
+ */
 export interface WorkerPort {
   send(message: unknown, transfer?: readonly ArrayBuffer[]): void
   onMessage(handler: (message: unknown) => void): void
-  /** The next message if it has already arrived, otherwise undefined. It is then not passed to the handler. For work that cannot wait for the event loop. */
+  /**
+   * The next message if it has already arrived, otherwise undefined. It is then not passed to the handler.
+   * For work that cannot wait for the event loop.
+   */
   take(): unknown
 }
 

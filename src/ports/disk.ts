@@ -1,7 +1,8 @@
 /**
- * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage workers
- * need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
- * After a crash, only synced data is certain to exist (contents after sync, names after syncDirectory). Anything else may be incomplete or lost.
+ * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage
+ * workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
+ * After a crash, only synced data is certain to exist (contents after sync, names after syncDirectory).
+ * Anything else may be incomplete or lost.
  * Errors are PromhiveError NOT_FOUND, STORAGE_FULL (no space left) or INTERNAL, with the path. test/conformance/disk.ts is the contract.
  */
 export interface Disk {
@@ -25,7 +26,10 @@ export interface Disk {
   syncDirectory(path: string): void
   /** Like syncDirectory, without blocking the thread. */
   syncNames(path: string): Promise<void>
-  /** Locks a file, which is created if it is missing, until the lock is released or the process ends. Throws UNAVAILABLE if another process has the lock. */
+  /**
+   * Locks a file, which is created if it is missing, until the lock is released or the process ends.
+   * Throws UNAVAILABLE if another process has the lock.
+   */
   lock(path: string): DiskLock
   /** Free and total bytes of the file system with this path. */
   space(path: string): { freeBytes: number; totalBytes: number }
@@ -40,7 +44,10 @@ export interface DiskFile {
   read(into: Uint8Array, position: number): number
   /** Writes all of `bytes` at `position`. */
   write(bytes: Uint8Array, position: number): void
-  /** Writes all parts one after the other at `position`, and makes them durable, without blocking the thread. After an error, any part may have been written. */
+  /**
+   * Writes all parts one after the other at `position`, and makes them durable, without blocking the thread.
+   * After an error, any part may have been written.
+   */
   writeSynced(parts: readonly Uint8Array[], position: number): Promise<void>
   /** Calls fdatasync without blocking the thread. */
   sync(): Promise<void>
@@ -51,12 +58,18 @@ export interface DiskFile {
 }
 
 export interface DiskLock {
-  /** Resolves when programs that use other kinds of locks are excluded too, if the system can do this. Rejects with UNAVAILABLE if such a program has the lock. */
+  /**
+   * Resolves when programs that use other kinds of locks are excluded too, if the system can do this.
+   * Rejects with UNAVAILABLE if such a program has the lock.
+   */
   readonly settled: Promise<void>
   release(): void
 }
 
-/** Creates a directory and its missing parents, and makes them durable, so that files in them survive a crash. Cheap if the directory exists. */
+/**
+ * Creates a directory and its missing parents, and makes them durable, so that files in them survive a crash.
+ * Cheap if the directory exists.
+ */
 export function makeDurableDirectory(disk: Disk, path: string): void {
   if (path === '' || disk.exists(path)) return
   const at = path.lastIndexOf('/')

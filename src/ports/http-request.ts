@@ -5,8 +5,8 @@ import type { HttpRequest } from './http.ts'
 import { parseHttpUrl } from './http-url.ts'
 
 /**
- * Returns a secret from the configuration, or from a file. The result has one character for each byte: secrets in files are sent byte for byte, whatever their encoding,
- * and text of the configuration as UTF-8.
+ * Returns a secret from the configuration, or from a file. The result has one character for each byte: secrets in files are sent byte for
+ * byte, whatever their encoding, and text of the configuration as UTF-8.
  */
 export interface Secrets {
   /** @param purpose name of the secret in error messages, such as `authorization credentials`. Throws PromhiveError CONFIG_INVALID. */
@@ -44,7 +44,8 @@ export function isRedirect(status: number): boolean {
 }
 
 /**
- * Sends a request with `once`, and follows redirects if the options allow it: 301, 302 and 303 are followed with GET, 307 and 308 repeat the request.
+ * Sends a request with `once`, and follows redirects if the options allow it: 301, 302 and 303 are followed with GET,
+ * 307 and 308 repeat the request.
  * @param once throws errors with complete messages (see requestError).
  * @param parsed the parsed URL, if the caller has it.
  */

@@ -1,6 +1,6 @@
-// Parses URLs without changing their hosts. JavaScript's URL class changes hosts like a browser: `010.0.0.1` becomes 8.0.0.1, and `4711` becomes 0.0.18.103. It refuses `node.1`, and IPv6
-// addresses with a zone. Credentials would go to another machine. For Prometheus' HTTP client, and so for this one, all hosts except IP addresses in their usual form are names
-// that have to be looked up.
+// Parses URLs without changing their hosts. JavaScript's URL class changes hosts like a browser: `010.0.0.1` becomes 8.0.0.1, and `4711`
+// becomes 0.0.18.103. It refuses `node.1`, and IPv6 addresses with a zone. Credentials would go to another machine.
+// For Prometheus' HTTP client, and so for this one, all hosts except IP addresses in their usual form are names that have to be looked up.
 
 /** End of the name that replaces such a host in a URL object. The name has the host in hexadecimal, and cannot exist. */
 const standInEnd = '.as-written.invalid'

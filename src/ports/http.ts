@@ -5,7 +5,10 @@ import type { BodyBuffer } from './body-buffer.ts'
 
 /** HTTP requests to other programs. Adapters: node/http.ts (sockets), simulated/http.ts (virtual network). */
 export interface Http {
-  /** A client with certain options. Its requests share connections, which are kept open. Credential files are read when they are used. @param name label for counting its connections. Default: `default`. */
+  /**
+   * A client with certain options. Its requests share connections, which are kept open. Credential files are read when they are used.
+   * @param name label for counting its connections. Default: `default`.
+   */
   client(options: HttpClientOptions, name?: string): HttpClient
 }
 
@@ -17,7 +20,8 @@ export function namedHttp(http: Http, name: string): Http {
 export interface HttpClient {
   /**
    * Sends a request, follows redirects if the options allow it, and decompresses the body.
-   * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body larger than bodyBytesMax), CONFIG_INVALID (unreadable credential file).
+   * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body larger than
+   * bodyBytesMax), CONFIG_INVALID (unreadable credential file).
    * If an answer had begun, `detail.status` is its status.
    */
   request(request: HttpRequest): Promise<HttpResponse>
@@ -36,11 +40,13 @@ export type HttpRequest = Readonly<{
   compression?: boolean
   signal?: Cancellation | undefined
   /**
-   * Whether the request may be sent twice. This is always so for GET. If a kept connection turns out to be closed, such a request is sent again at once.
+   * Whether the request may be sent twice. This is always so for GET.
+   * If a kept connection turns out to be closed, such a request is sent again at once.
    */
   repeatable?: boolean
   /**
-   * Memory for the body. `answer.body` is then a view of it, which is valid until the buffer is used again or freed. Must not be used before the answer is there.
+   * Memory for the body. `answer.body` is then a view of it, which is valid until the buffer is used again or freed.
+   * Must not be used before the answer is there.
    * A BodyStream gets the bytes as they arrive; do not request compression with it.
    */
   into?: BodyBuffer

@@ -1,6 +1,6 @@
 /**
- * A file to which lines are appended without waiting, such as a log of queries or failed scrapes. Lines that a slow or full disk cannot take are dropped
- * and reported, so that memory is limited.
+ * A file to which lines are appended without waiting, such as a log of queries or failed scrapes.
+ * Lines that a slow or full disk cannot take are dropped and reported, so that memory is limited.
  */
 export interface LineFile {
   /** Appends a line, which must not end with a newline. Never throws, and never blocks. */

@@ -4,9 +4,10 @@ import type { TlsOptions } from '../model/http-options.ts'
 /** Sends mail. Adapters: node/mail.ts (SMTP), simulated/mail.ts (virtual servers). */
 export interface Mail {
   /**
-   * Sends a mail to a server. Resolves when the server has accepted it, with the recipients that it refused. If it refuses all recipients, this is an error.
-   * Throws PromhiveError BAD_REQUEST (an invalid address), CONFIG_INVALID (an invalid certificate or key), UNAVAILABLE (errors of the server or the
-   * connection), QUERY_CANCELED.
+   * Sends a mail to a server. Resolves when the server has accepted it, with the recipients that it refused.
+   * If it refuses all recipients, this is an error.
+   * Throws PromhiveError BAD_REQUEST (an invalid address), CONFIG_INVALID (an invalid certificate or key), UNAVAILABLE (errors of the
+   * server or the connection), QUERY_CANCELED.
    */
   send(mail: OutgoingMail, server: MailServer, signal: Cancellation): Promise<Readonly<{ refused: readonly string[] }>>
 }

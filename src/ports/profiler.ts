@@ -1,6 +1,8 @@
 /** Profiles the CPU time and the heap of all threads. Adapter: node/profiler.ts. Only one profile of a kind at a time. */
 export interface Profiler {
-  /** Samples all threads for this time. If the signal aborts, returns the samples so far. Throws UNAVAILABLE if another profile is running. */
+  /**
+   * Samples all threads for this time. If the signal aborts, returns the samples so far. Throws UNAVAILABLE if another profile is running.
+   */
   cpu(durationMs: number, signal: AbortSignal): Promise<readonly ThreadProfile[]>
   /** Starts sampling allocations in all threads, for `heap`. Costs almost nothing. */
   watch(): Promise<void>

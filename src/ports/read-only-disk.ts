@@ -1,4 +1,5 @@
-// A disk that can only be read, for programs that inspect directories which may belong to a running server. Changing it is a bug, and throws.
+// A disk that can only be read, for programs that inspect directories which may belong to a running server.
+// Changing it is a bug, and throws.
 import { assert } from '../base/assert.ts'
 import type { Disk } from './disk.ts'
 

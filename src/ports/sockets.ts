@@ -63,11 +63,16 @@ export interface Stream {
   readonly secure: boolean
   /** The next bytes, at least one; null at the end. Only one read at a time. Rejects if the connection is broken or was closed here. */
   read(): Promise<Uint8Array | null>
-  /** Resolves when the bytes have been passed to the system. Wait for this before writing much more. The bytes must not be changed before. */
+  /**
+   * Resolves when the bytes have been passed to the system. Wait for this before writing much more. The bytes must not be changed before.
+   */
   write(bytes: Uint8Array): Promise<void>
   /** Ends writing. The other side may continue. */
   end(): void
-  /** Switches the client's side of the stream to TLS, as after STARTTLS. Nothing may be read or written meanwhile, and this stream must not be used afterwards. */
+  /**
+   * Switches the client's side of the stream to TLS, as after STARTTLS.
+   * Nothing may be read or written meanwhile, and this stream must not be used afterwards.
+   */
   startTls(tls: TlsOptions, serverName: string): Promise<Stream>
   /** Closes the stream at once in both directions. Waiting calls reject. May be repeated. */
   close(): void

@@ -32,7 +32,8 @@ import {
 
 /**
  * The result of an aggregation whose partial result is complete, without groups that have no samples.
- * @param order the groups in the order of the result; null: as they are. @param span position of the aggregated expression, for annotations.
+ * @param order the groups in the order of the result; null: as they are. @param span position of the aggregated expression,
+ *   for annotations.
  */
 export function finishPart(
   part: PartialAggregate,

@@ -1,5 +1,5 @@
-// sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and stdvar can be divided: each shard
-// aggregates its own series, and the partial results are merged. Source of the arithmetic: prometheus promql/engine.go.
+// sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and stdvar can be
+// divided: each shard aggregates its own series, and the partial results are merged. Source of the arithmetic: prometheus promql/engine.go.
 import { counterReset, type Histogram } from '../model/histogram.ts'
 import { divide, multiply, overflows } from '../model/histogram-arithmetic.ts'
 import { addToSum, mergeSums, startSum, type HistogramSum } from '../model/histogram-sum.ts'

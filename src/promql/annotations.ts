@@ -1,5 +1,5 @@
-// Warnings and infos of a query. Equal texts are reported once, with the position of the last one. Details and the position `(line:column)` are
-// added when the texts are printed. Texts: prometheus util/annotations/annotations.go.
+// Warnings and infos of a query. Equal texts are reported once, with the position of the last one.
+// Details and the position `(line:column)` are added when the texts are printed. Texts: prometheus util/annotations/annotations.go.
 import { quote } from '../model/labels.ts'
 import { formatFloatE, formatFloatG } from '../model/number-text.ts'
 import type { Span } from './ast.ts'

@@ -12,19 +12,25 @@ export type BudgetOptions = Readonly<{
   nowMs?: () => number
   /** Called every few milliseconds of work. May read a SharedArrayBuffer, for example. */
   isCanceled?: () => boolean
-  /** Called just as often, and may do other work. Returns true if the time slice has ended; the query then pauses as soon as it can (`takePause`). */
+  /**
+   * Called just as often, and may do other work.
+   * Returns true if the time slice has ended; the query then pauses as soon as it can (`takePause`).
+   */
   pause?: () => boolean
 }>
 
 /** Work between two looks at clock and cancellation. This is about the number of samples read, and takes 1–3 ms. */
 const workBetweenPolls = 1 << 17
 
-/** Size of an answer: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a few thousand series. */
+/**
+ * Size of an answer: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a few thousand series.
+ */
 const responseBytesPerSample = 40
 const responseBytesMin = 16 << 20
 
 /**
- * Counts the samples and the work of one query in one thread. Throws PromhiveError QUERY_LIMIT, QUERY_CANCELED or QUERY_TIMEOUT with Prometheus' texts.
+ * Counts the samples and the work of one query in one thread.
+ * Throws PromhiveError QUERY_LIMIT, QUERY_CANCELED or QUERY_TIMEOUT with Prometheus' texts.
  */
 export class Budget {
   readonly #options: BudgetOptions
@@ -50,7 +56,9 @@ export class Budget {
   give(samples: number): void {
     this.#current -= samples
   }
-  /** Limits the cells of a column, because series with few samples may take far more memory in dense columns than their samples count for. */
+  /**
+   * Limits the cells of a column, because series with few samples may take far more memory in dense columns than their samples count for.
+   */
   get cellsMax(): number {
     return Math.max(this.#options.samplesMax * 4, 1 << 20)
   }

@@ -189,7 +189,10 @@ class Checker {
     return returnType
   }
 
-  /** The second argument of info(), which has only label matchers; all of them may match empty values. @returns the argument if it is valid. */
+  /**
+   * The second argument of info(), which has only label matchers; all of them may match empty values.
+   * @returns the argument if it is valid.
+   */
   #infoSelector({ args, span }: Call): Expr | null {
     const second = args[1]!
     const type = valueType(second)

@@ -5,7 +5,10 @@ import type { Plan } from './plan/node.ts'
 /** Series of each selector that are read for an estimate. */
 const sampledMax = 50
 
-/** All leaves of a plan, changed to count instead of answer. Arguments that only an evaluation would give are set to 0.5, because they do not change what is read. */
+/**
+ * All leaves of a plan, changed to count instead of answer.
+ * Arguments that only an evaluation would give are set to 0.5, because they do not change what is read.
+ */
 export function sampledLeaves({ leaves }: Plan): readonly Leaf[] {
   return leaves.map(({ leaf, params }) => {
     const { work, grid } = leaf

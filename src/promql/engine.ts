@@ -2,16 +2,18 @@
 //
 //   text ─parse─▶ syntax tree ─plan─▶ plan ──leaves──▶ runLeaf next to the data, one per shard ──results──▶ Evaluation ─▶ QueryResult
 //
-// A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have theirs. A leaf is a selector with the work that can be done
-// for each of its series next to the data: lookback or a range function, and aggregations that can be divided (sum, avg, min, max, count, group, topk, bottomk). Leaves and their
-// results are plain data in typed columns, so they can be sent to other threads. `packLeafResult` makes sure that label strings are not copied for each series.
+// A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have theirs.
+// A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a range function, and
+// aggregations that can be divided (sum, avg, min, max, count, group, topk, bottomk). Leaves and their results are plain data in typed
+// columns, so they can be sent to other threads. `packLeafResult` makes sure that label strings are not copied for each series.
 //
-// A vector has n series × K steps in one Float64Array, and a byte for each cell that says whether it has a sample. Native histograms are stored beside it, only where there are any.
+// A vector has n series × K steps in one Float64Array, and a byte for each cell that says whether it has a sample.
+// Native histograms are stored beside it, only where there are any.
 // Functions are loops over columns: nothing is allocated for each sample, and no node is evaluated step by step.
 //
 // Invariants:
-//   - A leaf's result depends only on the leaf and the source. Merging the results of several sources gives the result of one source with all their series, except for the last
-//     bits of floating-point sums.
+//   - A leaf's result depends only on the leaf and the source. Merging the results of several sources gives the result of one source with
+//     all their series, except for the last bits of floating-point sums.
 //   - Floats are computed in Prometheus' order of operations. Texts of errors and annotations are those of Prometheus.
 //   - Every loop that grows with the data reports to the budget. So cancelling takes milliseconds, and long work pauses for other work.
 import type { SeriesSource } from '../model/samples.ts'

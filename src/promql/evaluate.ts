@@ -1,4 +1,5 @@
-// Evaluates the part of a plan that is not done next to the data: merges the results of leaves, and computes functions, operators, and aggregations that cannot be divided.
+// Evaluates the part of a plan that is not done next to the data: merges the results of leaves, and computes functions, operators, and
+// aggregations that cannot be divided.
 // Each node is evaluated once for all its steps, and its value is dropped after its last use.
 import { multiply } from '../model/histogram-arithmetic.ts'
 import { orderOf } from '../model/label-order.ts'
@@ -139,7 +140,10 @@ export class Evaluation {
     return this.#result()
   }
 
-  /** Evaluates the nodes that a node needs, one after the other, with pauses, so that their values are ready. The budget counts as without pauses. */
+  /**
+   * Evaluates the nodes that a node needs, one after the other, with pauses, so that their values are ready.
+   * The budget counts as without pauses.
+   */
   *#childrenFirst(node: Node): Steps<void> {
     for (const child of childrenOf(node)) {
       if (this.#evaluated.has(child)) continue
@@ -405,7 +409,8 @@ export class Evaluation {
   }
 
   /**
-   * After an operation that removed names, series must still be distinct at each step; series with the same labels that never have samples at the same step become one.
+   * After an operation that removed names, series must still be distinct at each step; series with the same labels that never have samples
+   * at the same step become one.
    * If names are kept, or removed later, this only merges rows with the same labels.
    */
   #distinct(vector: Vector, known: boolean): Vector {

@@ -1,8 +1,10 @@
-// Queries by clients that expect the external labels of this server on its samples, as Thanos' querier shows them. The storage has no such labels, so the query is rewritten:
+// Queries by clients that expect the external labels of this server on its samples, as Thanos' querier shows them.
+// The storage has no such labels, so the query is rewritten:
 //
 //   sum by (cluster) (rate(x{cluster="eu"}[5m]))  ─▶  sum by (cluster) (label_replace(rate(x{cluster=~"(?:eu)|"}[5m]), "cluster", "eu", "cluster", ""))
 //
-// A label is added only where something above needs it, because it costs time for each series. Series that have the label already, such as those of other servers, keep theirs.
+// A label is added only where something above needs it, because it costs time for each series.
+// Series that have the label already, such as those of other servers, keep theirs.
 import type { Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatcher } from '../model/matching.ts'

@@ -21,7 +21,9 @@ export function promqlFeatures(names: Iterable<string>): PromqlFeatures {
 
 type Flags = Record<string, boolean>
 
-/** The lists of keywords, operators and functions in /api/v1/features (`promql`, `promql_operators`, `promql_functions`), sorted by name. */
+/**
+ * The lists of keywords, operators and functions in /api/v1/features (`promql`, `promql_operators`, `promql_functions`), sorted by name.
+ */
 export function promqlFeatureFlags(features: PromqlFeatures): { promql: Flags; operators: Flags; functions: Flags } {
   const promql: Flags = {
     at_modifier: true,

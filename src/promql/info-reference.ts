@@ -1,4 +1,5 @@
-// Finds the time at which info() looks for info series. It is that of the selectors in its first argument, if all of them use the same time.
+// Finds the time at which info() looks for info series.
+// It is that of the selectors in its first argument, if all of them use the same time.
 // Source: prometheus promql/info.go infoSelectTimestampAndOffset.
 import type { AtModifier, DurationExpr, Expr, Subquery } from './ast.ts'
 import { valueType } from './check.ts'

@@ -1,5 +1,5 @@
-// Binary operators between two vectors, and between a vector and a scalar. The series that belong together are found once for all steps; then each pair
-// is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
+// Binary operators between two vectors, and between a vector and a scalar. The series that belong together are found once for all steps;
+// then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
 import { labelsKey, labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
@@ -244,7 +244,10 @@ export function vectorOperation(left: Vector, right: Vector, matching: VectorMat
   return new Join(left, right, matching, context).run()
 }
 
-/** At each step, the "one" side has at most one series for a signature. The "many" side may have more; with one-to-one matching, this is the left side. */
+/**
+ * At each step, the "one" side has at most one series for a signature.
+ * The "many" side may have more; with one-to-one matching, this is the left side.
+ */
 class Join {
   readonly #matching: VectorMatching
   readonly #context: BinaryContext

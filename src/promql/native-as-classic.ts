@@ -1,5 +1,5 @@
-// --enable-feature=promql-native-histograms-as-classic: selectors for …_bucket, …_count or …_sum also find native histograms with custom buckets, and return them as
-// classic series. Source: prometheus storage/native_histograms_as_classic.go.
+// --enable-feature=promql-native-histograms-as-classic: selectors for …_bucket, …_count or …_sum also find native histograms with custom
+// buckets, and return them as classic series. Source: prometheus storage/native_histograms_as_classic.go.
 import { usesCustomBuckets } from '../model/histogram-arithmetic.ts'
 import { cumulativeCounts } from '../model/histogram-classic.ts'
 import { metricNameLabel, withLabel, type Labels } from '../model/labels.ts'
@@ -36,8 +36,8 @@ export function withNativeAsClassic(source: SeriesSource, budget: Budget): Serie
 }
 
 /**
- * Classic series, followed by those made from native histograms. A source has only one set at a time. So native histograms are selected twice: first to find their bounds,
- * and again when the classic series have been read. Only one series is in memory at a time.
+ * Classic series, followed by those made from native histograms. A source has only one set at a time. So native histograms are selected
+ * twice: first to find their bounds, and again when the classic series have been read. Only one series is in memory at a time.
  */
 class BothKinds implements SeriesSet {
   readonly #source: SeriesSource

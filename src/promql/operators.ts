@@ -11,7 +11,10 @@ export function power(base: number, exponent: number): number {
   return base ** exponent
 }
 
-/** Applies the operator to the bits of whole numbers that a float holds exactly, in two halves, because JavaScript's operators work on 32 bits. Gives NaN for all other numbers. */
+/**
+ * Applies the operator to the bits of whole numbers that a float holds exactly, in two halves, because JavaScript's operators work on 32
+ * bits. Gives NaN for all other numbers.
+ */
 function bitwise(op: 'bitand' | 'bitor' | 'bitxor'): (a: number, b: number) => number {
   const half = (a: number, b: number): number => (op === 'bitand' ? a & b : op === 'bitor' ? a | b : a ^ b) >>> 0
   return (a, b) => {

@@ -85,7 +85,10 @@ function isBareName(name: string): boolean {
   return /^[\p{L}_][\p{L}0-9_.]*$/u.test(name)
 }
 
-/** The left side of `^`, in parentheses if it would be printed with a sign: `^` binds closer than a sign, so the text would have another meaning. */
+/**
+ * The left side of `^`, in parentheses if it would be printed with a sign: `^` binds closer than a sign,
+ * so the text would have another meaning.
+ */
 export function leftOperand({ op, left, span }: Binary): Expr {
   const signed =
     left.kind === 'unary' || (left.kind === 'number' && (left.value < 0 || Object.is(left.value, -0) || left.value === Infinity))

@@ -226,8 +226,8 @@ export function keepRatio(input: Vector, ratios: Float64Array, budget: Budget): 
 }
 
 /**
- * Prometheus' labels.Hash(): XXH64 over its encoding of labels, in which each name and value has its length in front: one byte, or 255 and three bytes
- * (little-endian) from 255 on.
+ * Prometheus' labels.Hash(): XXH64 over its encoding of labels, in which each name and value has its length in front: one byte, or 255 and
+ * three bytes (little-endian) from 255 on.
  */
 function labelsHash(labels: Labels): bigint {
   const parts: number[] = []

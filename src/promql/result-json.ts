@@ -2,7 +2,8 @@
 //
 //   {"resultType":"matrix","result":[{"metric":{"__name__":"up"},"values":[[1435781430.781,"1"],…]}]}
 //
-// In the form of columns, a range result omits the times, which are the same for all series, and has numbers as numbers. This takes a third of the bytes and is faster to read.
+// In the form of columns, a range result omits the times, which are the same for all series, and has numbers as numbers.
+// This takes a third of the bytes and is faster to read.
 //
 //   {"resultType":"columns","result":[{"metric":{"__name__":"up"},"column":[1,null,"NaN",…]}]}
 //
@@ -48,7 +49,9 @@ export function* queryValueSteps(value: QueryValue, out: JsonBytes, budget: Budg
   out.byte(125)
 }
 
-/** Writes a string like Go's encoding/json, which escapes characters that are special in HTML. Only string results are written in this way. */
+/**
+ * Writes a string like Go's encoding/json, which escapes characters that are special in HTML. Only string results are written in this way.
+ */
 function writeHtmlSafe(text: string, out: JsonBytes): void {
   if (!/[<>&\u2028\u2029]/.test(text)) {
     out.string(text)
@@ -187,7 +190,10 @@ function writeFloats({ steps, values, presence }: Vector, base: number, openings
   return hasHistogram
 }
 
-/** Writes `,"column":[1,null,"NaN"]` with an entry for each step, or nothing if the row has no floats. Returns whether the row has histograms. */
+/**
+ * Writes `,"column":[1,null,"NaN"]` with an entry for each step, or nothing if the row has no floats.
+ * Returns whether the row has histograms.
+ */
 function writeColumn({ steps, values, presence }: Vector, base: number, out: JsonBytes): boolean {
   let [hasFloat, hasHistogram] = [false, false]
   for (let k = 0; k < steps; k++) {
@@ -273,7 +279,10 @@ function* samplesSteps(all: readonly RawSeries[], out: JsonBytes, budget: Budget
 
 const buckets = new BucketList()
 
-/** Writes `{"count":"3","sum":"6","buckets":[[0,"1","2","3"]]}`: each bucket has its kind, lower bound, upper bound and count. Empty buckets are omitted. */
+/**
+ * Writes `{"count":"3","sum":"6","buckets":[[0,"1","2","3"]]}`: each bucket has its kind, lower bound, upper bound and count.
+ * Empty buckets are omitted.
+ */
 function writeHistogram(histogram: Histogram, out: JsonBytes): void {
   out.ascii('{"count":')
   out.sample(histogram.count)

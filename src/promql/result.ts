@@ -1,4 +1,5 @@
-// The result of a query: columns, from which the API writes JSON without an object for each sample; and simpler forms for callers with few samples.
+// The result of a query: columns, from which the API writes JSON without an object for each sample;
+// and simpler forms for callers with few samples.
 import type { Histogram } from '../model/histogram.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'

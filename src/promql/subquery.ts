@@ -4,7 +4,10 @@ import { withCounterReset } from '../model/histogram-arithmetic.ts'
 import type { SampleColumns } from '../model/samples.ts'
 import { floatSample, histogramSample, type Vector } from './vector.ts'
 
-/** Returns a row of a subquery's result as samples. Removes hints about counter resets, because samples in between may be missing or repeated. */
+/**
+ * Returns a row of a subquery's result as samples.
+ * Removes hints about counter resets, because samples in between may be missing or repeated.
+ */
 export function columnsOfRow(
   input: Vector,
   row: number,
@@ -38,8 +41,8 @@ export function columnsOfRow(
 }
 
 /**
- * Counts the samples that a subquery has read at the step that uses them first: the earliest outer step whose window contains them. Samples between windows are not
- * counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
+ * Counts the samples that a subquery has read at the step that uses them first: the earliest outer step whose window contains them.
+ * Samples between windows are not counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
  */
 export function mergeSubqueryRead(
   into: Float64Array,

@@ -1,5 +1,5 @@
-// Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value is in URL-safe base64. This is the only way to write a
-// value that is empty or has a slash. Source: pushgateway handler/push.go.
+// Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value is in URL-safe
+// base64. This is the only way to write a value that is empty or has a slash. Source: pushgateway handler/push.go.
 import { isLegacyLabelName, quote } from '../model/labels.ts'
 
 /** Sorted by name. */

@@ -1,8 +1,10 @@
-// The persistence file. It has the format of the original Pushgateway, so that either program can continue with the other one's data. Pushes since the file was last written are in a
-// journal next to it, and are synced before they are acknowledged. The original Pushgateway would lose them in a crash.
+// The persistence file. It has the format of the original Pushgateway, so that either program can continue with the other one's data.
+// Pushes since the file was last written are in a journal next to it, and are synced before they are acknowledged.
+// The original Pushgateway would lose them in a crash.
 //
 //   ‹file›           gob: map[group key]{Labels, Metrics: map[name]{Timestamp, GobbableMetricFamily}}
-//   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a group, or only its labels if the group was deleted
+//   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a group, or only its
+//                    labels if the group was deleted
 import { Serial } from '../base/serial.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -37,7 +39,10 @@ export class Persistence {
     this.#store = store
   }
 
-  /** Loads the stored groups. Throws only if the files cannot be read: a damaged file is set aside, and a failed write is retried with the next change. */
+  /**
+   * Loads the stored groups. Throws only if the files cannot be read: a damaged file is set aside,
+   * and a failed write is retried with the next change.
+   */
   async open(): Promise<void> {
     const { disk, path, logger } = this.#deps
     const contentOf = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))

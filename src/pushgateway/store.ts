@@ -1,5 +1,6 @@
-// Stores pushed metrics by group until they are replaced or deleted. A push is accepted as a whole or not at all, because metrics that contradict those of other
-// groups or of the Pushgateway itself would break every scrape. Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
+// Stores pushed metrics by group until they are replaced or deleted. A push is accepted as a whole or not at all, because metrics that
+// contradict those of other groups or of the Pushgateway itself would break every scrape.
+// Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
 import { PromhiveError } from '../base/errors.ts'
 import { compareLabels, compareText, isUtf8Name, labelsKey, quote, withoutLabels, type Labels } from '../model/labels.ts'
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
@@ -39,8 +40,8 @@ export class PushStore {
   }
 
   /**
-   * Adds families to a group. They replace either all families of the group, or only those with the same names. Throws BAD_REQUEST if they are inconsistent, and then only
-   * records the time of the failure.
+   * Adds families to a group. They replace either all families of the group, or only those with the same names.
+   * Throws BAD_REQUEST if they are inconsistent, and then only records the time of the failure.
    * @returns the new state of the group.
    */
   push(labels: GroupLabels, families: readonly PushedFamily[], isReplacing: boolean, nowMs: number): Group {
@@ -151,7 +152,9 @@ export class PushStore {
   }
 }
 
-/** Adds the labels of the group, which win over those in the body. If there is no `instance`, adds an empty one, so that a scrape adds none. */
+/**
+ * Adds the labels of the group, which win over those in the body. If there is no `instance`, adds an empty one, so that a scrape adds none.
+ */
 function inGroup(family: PushedFamily, group: GroupLabels): PushedFamily {
   const metrics = family.metrics.map((metric) => {
     let { labels } = metric

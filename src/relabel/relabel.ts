@@ -2,8 +2,8 @@
 //
 //   labels ──rule──▶ labels ──rule──▶ … ──▶ labels | null (dropped)
 //
-// Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special characters are compared instead of matched,
-// and results for texts are remembered.
+// Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special characters are
+// compared instead of matched, and results for texts are remembered.
 import { md5Modulo } from '../base/md5.ts'
 import { isLegacyLabelName, isUtf8Name, withoutLabels } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
@@ -59,8 +59,9 @@ const helpLabel = '__help__'
 const describing: ReadonlySet<string> = new Set([metricTypeLabel, metricUnitLabel, helpLabel])
 
 /**
- * For --enable-feature=metadata-relabeling: rules see type, unit and help text of a metric as the labels `__type__`, `__unit__` and `__help__`, and may change them there. Rules
- * that affect many labels at once ignore these three. The three labels are not part of the result.
+ * For --enable-feature=metadata-relabeling: rules see type, unit and help text of a metric as the labels `__type__`, `__unit__` and
+ * `__help__`, and may change them there. Rules that affect many labels at once ignore these three.
+ * The three labels are not part of the result.
  */
 export function compileMetadataRelabel(rules: readonly RelabelRule[]): MetadataRelabeling {
   const steps = rules.map((rule) => compileRule(rule, describing))
@@ -212,7 +213,10 @@ function sourceOf(rule: RelabelRule): (working: WorkingLabels) => string {
   }
 }
 
-/** Returns a function that tests whether a whole text matches. Plain words joined by | are looked up, and a plain word followed by .* or .+ is compared. */
+/**
+ * Returns a function that tests whether a whole text matches.
+ * Plain words joined by | are looked up, and a plain word followed by .* or .+ is compared.
+ */
 function compileTest(source: string): (text: string) => boolean {
   if (/^[\w:/ -]+(\|[\w:/ -]+)*$/.test(source)) {
     const words = source.split('|')
@@ -239,7 +243,9 @@ const rememberedMax = 4096
 /** Results for longer texts are not remembered, because they would take too much memory. */
 const rememberedLengthMax = 1024
 
-/** Remembers results, because texts repeat: the series of a target share most of their labels. Forgets everything when there are too many. */
+/**
+ * Remembers results, because texts repeat: the series of a target share most of their labels. Forgets everything when there are too many.
+ */
 function remember<T>(respond: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>()
   return (text) => {

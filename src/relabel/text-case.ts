@@ -1,4 +1,5 @@
-// Converts to lower and upper case like Go's strings.ToLower and ToUpper, which replace each code point by one other, whatever is next to it.
+// Converts to lower and upper case like Go's strings.ToLower and ToUpper, which replace each code point by one other,
+// whatever is next to it.
 // JavaScript's own functions may write several letters for one (ß → SS), and treat the end of a word differently (Σ → ς).
 
 export function toLowerText(text: string): string {

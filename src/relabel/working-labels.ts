@@ -1,8 +1,12 @@
-// A label set that is being rewritten: the original labels (base), and those that were set or deleted. Copies nothing until a rule changes something.
+// A label set that is being rewritten: the original labels (base), and those that were set or deleted.
+// Copies nothing until a rule changes something.
 import { compareText, labelValue } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
 
-/** One object is used for all series. `forEach` has the order of Prometheus' labels.Builder: what is left of the base, sorted by name, then what was set, oldest first. */
+/**
+ * One object is used for all series. `forEach` has the order of Prometheus' labels.Builder: what is left of the base, sorted by name, then
+ * what was set, oldest first.
+ */
 export class WorkingLabels {
   #base: Labels = []
   readonly #names: string[] = []

@@ -39,11 +39,17 @@ export type Alert = {
   lastSentAtMs: number | null
   validUntilMs: number | null
   keepFiringSinceMs: number | null
-  /** Taken over from series that another node wrote, while the samples of the alert could not be read: this node has not evaluated the alert itself. */
+  /**
+   * Taken over from series that another node wrote, while the samples of the alert could not be read:
+   * this node has not evaluated the alert itself.
+   */
   isAssumed?: boolean
   /** Another node has told this one of the alert, with its times. */
   isInherited?: boolean
-  /** Of a pending alert: the resolved one that it replaced. If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it. */
+  /**
+   * Of a pending alert: the resolved one that it replaced.
+   * If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it.
+   */
   replaced?: Alert | undefined
 }
 
@@ -105,10 +111,11 @@ export class AlertingRule {
   }
 
   /**
-   * Updates every alert from the answer. If the answer lacks samples, alerts that are not in it stay as they are, and new alerts begin only if more
-   * samples could not change that.
+   * Updates every alert from the answer. If the answer lacks samples, alerts that are not in it stay as they are, and new alerts begin only
+   * if more samples could not change that.
    * @returns the samples of ALERTS and ALERTS_FOR_STATE.
-   * Throws PromhiveError PROMQL_EXECUTION where two elements end up with the same labels (nothing changes then), or over `limit` (all alerts are dropped).
+   * Throws PromhiveError PROMQL_EXECUTION where two elements end up with the same labels (nothing changes then),
+   * or over `limit` (all alerts are dropped).
    */
   async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<RuleSamples> {
     const { timeMs, limit, isSureWhereSeen } = evaluation
@@ -129,7 +136,8 @@ export class AlertingRule {
         live.push(alert)
         continue
       } else if (alert.isAssumed === true) {
-        // no end is sent, because another rule may have the same alert: Alertmanagers end it by timeout. A slot from before it fired says nothing
+        // no end is sent, because another rule may have the same alert: Alertmanagers end it by timeout.
+        // A slot from before it fired says nothing
         if (timeMs >= (alert.firedAtMs ?? 0)) this.active.delete(key)
         continue
       } else if (
@@ -198,8 +206,8 @@ export class AlertingRule {
   }
 
   /**
-   * Lets a pending alert fire that fired on another node at `firedMs`, at most `gapMsMax` before this node found it. As a pending one it would not be sent
-   * again, and neither would its end.
+   * Lets a pending alert fire that fired on another node at `firedMs`, at most `gapMsMax` before this node found it.
+   * As a pending one it would not be sent again, and neither would its end.
    */
   hasFired(key: string, firedMs: number, gapMsMax: number): void {
     const alert = this.active.get(key)
@@ -210,7 +218,9 @@ export class AlertingRule {
     alert.activeAtMs = Math.min(alert.activeAtMs, firedMs - this.options.forMs)
   }
 
-  /** Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload makes `for` longer. */
+  /**
+   * Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload makes `for` longer.
+   */
   #age(alert: Alert, timeMs: number): void {
     const isDue = timeMs - alert.activeAtMs >= this.options.forMs
     if (alert.state === 'pending' && isDue) {
@@ -324,7 +334,8 @@ export class AlertingRule {
 
   /**
    * Returns the alerts to send now, marks them as sent, and sets the time until which each is valid unless it is sent again.
-   * @param nowMs later than `timeMs` when a missed slot is evaluated late. The alert is valid from this time on, or Alertmanagers would take it for resolved.
+   * @param nowMs later than `timeMs` when a missed slot is evaluated late.
+   *   The alert is valid from this time on, or Alertmanagers would take it for resolved.
    */
   takeUnsent(timeMs: number, resendDelayMs: number, intervalMs: number, nowMs = timeMs): Alert[] {
     const out: Alert[] = []

@@ -10,7 +10,10 @@ import { selectorsOf } from './expression.ts'
 
 export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; expr: Expr }>
 
-/** For each rule, the indexes of the earlier rules whose series it reads; null if this cannot be known because a selector has no metric name. */
+/**
+ * For each rule, the indexes of the earlier rules whose series it reads;
+ * null if this cannot be known because a selector has no metric name.
+ */
 export function ruleDependencies(rules: readonly DependentRule[]): readonly ReadonlySet<number>[] | null {
   const dependencies = rules.map(() => new Set<number>())
   if (rules.length <= 1) return dependencies
@@ -37,9 +40,9 @@ function matcherTest(matcher: Parameters<typeof compileMatcher>[0]): (text: stri
 }
 
 /**
- * Batches that run one after the other; the rules of one batch may run at the same time. First come rules that read no other rule of the group, then, one
- * by one and in order, rules that read others and are read themselves, then rules that no other rule reads. If dependencies are unknown, every rule runs
- * alone, in order.
+ * Batches that run one after the other; the rules of one batch may run at the same time.
+ * First come rules that read no other rule of the group, then, one by one and in order, rules that read others and are read themselves,
+ * then rules that no other rule reads. If dependencies are unknown, every rule runs alone, in order.
  */
 export function ruleBatches(rules: readonly DependentRule[]): readonly (readonly number[])[] {
   const dependencies = ruleDependencies(rules)

@@ -41,7 +41,10 @@ export type RuleEnvironment = Readonly<{
   flags: RuleFlags
   features: PromqlFeatures
   settings: RuleSettings
-  /** Whether another node may evaluate the group for the same slots. Samples that the other node wrote first are then refused here, which is no failure. */
+  /**
+   * Whether another node may evaluate the group for the same slots.
+   * Samples that the other node wrote first are then refused here, which is no failure.
+   */
   isMoving?: (group: RuleGroup) => boolean
   /** The end of the pause of a group; 0 if it is not paused. Default: no group is. */
   pausedUntilMs?: (group: RuleGroup) => number
@@ -75,13 +78,17 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
   return `${group.file};${group.name}`
 }
 
-/** If the wall clock moves by more than this against the monotonic one, it was set, or the machine slept. Time synchronization causes smaller moves. */
+/**
+ * If the wall clock moves by more than this against the monotonic one, it was set, or the machine slept.
+ * Time synchronization causes smaller moves.
+ */
 const clockSetMs = 10_000
 /** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
 const lateMsMax = 600_000
 
 /**
- * The rules of one group with their state. `evaluate` runs one slot; the actor that owns this object decides when. Evaluations must not overlap.
+ * The rules of one group with their state. `evaluate` runs one slot; the actor that owns this object decides when.
+ * Evaluations must not overlap.
  * Source: prometheus rules/group.go.
  */
 export class GroupState {
@@ -160,7 +167,10 @@ export class GroupState {
     return !this.shouldRestore && this.#lastEvaluationMs > 0 && (this.#environment.pausedUntilMs?.(this.options) ?? 0) > 0
   }
 
-  /** Takes the place of an evaluation while the group is paused. Alerts stay as they are, and are sent again, because Alertmanagers would take them for resolved. */
+  /**
+   * Takes the place of an evaluation while the group is paused.
+   * Alerts stay as they are, and are sent again, because Alertmanagers would take them for resolved.
+   */
   async #keepAlerts(slotMs: number): Promise<void> {
     const { appender, flags, nowMs } = this.#environment
     for (const rule of this.#rules) {
@@ -179,7 +189,10 @@ export class GroupState {
     }
   }
 
-  /** Keeps alerts firing while evaluations are late because they wait for samples. Those of a rule that fails for another reason expire, as on a lone node. */
+  /**
+   * Keeps alerts firing while evaluations are late because they wait for samples.
+   * Those of a rule that fails for another reason expire, as on a lone node.
+   */
   sendExpiring(): void {
     const { flags, nowMs } = this.#environment
     for (const rule of this.#stopped ? [] : this.#rules)
@@ -434,8 +447,9 @@ export class GroupState {
   }
 
   /**
-   * Takes over the written series, and if wanted the alerts, of the group that this one replaces, which must have stopped. Rules are matched by name and
-   * labels; if several are equal, they are matched in order. Series of removed rules get staleness markers at the next evaluation.
+   * Takes over the written series, and if wanted the alerts, of the group that this one replaces, which must have stopped.
+   * Rules are matched by name and labels; if several are equal, they are matched in order.
+   * Series of removed rules get staleness markers at the next evaluation.
    */
   copyState(from: GroupState, withAlerts = true): void {
     this.#evaluationMs = from.#evaluationMs
@@ -460,8 +474,8 @@ export class GroupState {
   }
 
   /**
-   * Creates a replacement for this group after a failure. With `withAlerts`, it continues with the current alerts. Without, because the alerts may have
-   * caused the failure, it restores them from ALERTS_FOR_STATE as after a restart of the program.
+   * Creates a replacement for this group after a failure. With `withAlerts`, it continues with the current alerts.
+   * Without, because the alerts may have caused the failure, it restores them from ALERTS_FOR_STATE as after a restart of the program.
    */
   successor(environment: RuleEnvironment, withAlerts: boolean): GroupState {
     const next = new GroupState(this.options, this.intervalMs, this.shouldRestore || !withAlerts, environment)

@@ -1,5 +1,6 @@
-// A node ends only series that it has written itself. If a series leaves the result of a rule while the group moves, nobody would end it: queries would
-// show it for five more minutes, and a later node that cannot read all samples would take an alert that has ended for one that still fires.
+// A node ends only series that it has written itself. If a series leaves the result of a rule while the group moves, nobody would end it:
+// queries would show it for five more minutes,
+// and a later node that cannot read all samples would take an alert that has ended for one that still fires.
 import type { Appender } from '../model/appender.ts'
 import { labelsKey } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
@@ -21,8 +22,10 @@ export type CompleteEvaluation = Readonly<{
 }>
 
 /**
- * Ends the matching series that the group wrote on another node and does not write any more. Each marker gets the slot after the last sample, as on a lone node.
- * @returns false if this is to be done again: not all series could be read, or some have samples of later slots. Rejects as the selection and the appender do.
+ * Ends the matching series that the group wrote on another node and does not write any more.
+ * Each marker gets the slot after the last sample, as on a lone node.
+ * @returns false if this is to be done again: not all series could be read, or some have samples of later slots.
+ *   Rejects as the selection and the appender do.
  */
 export async function endLeftSeries(matchers: readonly Matcher[], evaluation: CompleteEvaluation): Promise<boolean> {
   const { sampleMs, intervalMs, isWritten, select, appender, signal } = evaluation

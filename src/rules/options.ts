@@ -1,8 +1,8 @@
 import type { Metadata } from '../model/metadata.ts'
 
 /**
- * Rule groups as the configuration provides them: validated and frozen, without files or clocks. Expressions and templates are texts, which were checked
- * when the file was read.
+ * Rule groups as the configuration provides them: validated and frozen, without files or clocks.
+ * Expressions and templates are texts, which were checked when the file was read.
  */
 
 /**

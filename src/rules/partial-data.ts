@@ -1,5 +1,5 @@
-// Decides which results of an expression are reliable while some samples cannot be read. Each series is either complete or missing as a whole. With missing series, sums are
-// too small, and `absent` reports series that exist.
+// Decides which results of an expression are reliable while some samples cannot be read.
+// Each series is either complete or missing as a whole. With missing series, sums are too small, and `absent` reports series that exist.
 import type { Aggregate, Binary, Expr } from '../promql/ast.ts'
 
 /**
@@ -17,7 +17,8 @@ const unsureFunctions = new Set([
 /** Whether each alert in the current result would also be there with all samples. */
 export function isSureWhereSeen(expr: Expr): boolean {
   if (expr.kind === 'paren') return isSureWhereSeen(expr.expr)
-  // if an element of the left side is missing, `or` returns the matching one of the right side; both have the same labels only if all labels are compared
+  // if an element of the left side is missing, `or` returns the matching one of the right side;
+  // both have the same labels only if all labels are compared
   if (expr.kind === 'binary' && expr.op === 'or' && expr.matching?.on === false && expr.matching.labels.length === 0)
     return isSureWhereSeen(expr.left) && isSureWhereSeen(expr.right)
   return knownOf(expr) !== 'unsure'

@@ -12,7 +12,9 @@ export type QueryVector = Readonly<{
   histograms?: readonly (Histogram | null)[]
   /** Warnings and infos of the query. */
   warnings: readonly string[]
-  /** Which samples could not be read, in sentences, so that existing series may be missing from the result. Absent: the result is complete. */
+  /**
+   * Which samples could not be read, in sentences, so that existing series may be missing from the result. Absent: the result is complete.
+   */
   lacks?: readonly string[]
 }>
 
@@ -25,8 +27,9 @@ export type QueryOrigin = (
   Readonly<{ span?: Span | null }>
 
 /**
- * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a string or matrix result is
- * refused with "rule result is not a vector or scalar". Throws PromhiveError as the engine does (QUERY_CANCELED when `signal` is aborted).
+ * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a string or matrix result
+ * is refused with "rule result is not a vector or scalar".
+ * Throws PromhiveError as the engine does (QUERY_CANCELED when `signal` is aborted).
  */
 export type QueryFunction = (expr: string, timeMs: number, signal: AbortSignal, origin?: QueryOrigin) => Promise<QueryVector>
 

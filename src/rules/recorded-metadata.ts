@@ -1,5 +1,5 @@
-// Metadata of the series that a recording rule writes: the rule's `metadata`, and with --enable-feature=auto-recording-metadata also what follows from its expression and
-// samples. Source: prometheus rules/recording.go.
+// Metadata of the series that a recording rule writes: the rule's `metadata`, and with --enable-feature=auto-recording-metadata also what
+// follows from its expression and samples. Source: prometheus rules/recording.go.
 import { counterReset, type Histogram } from '../model/histogram.ts'
 import { labelValue, metricName, type Labels } from '../model/labels.ts'
 import { isMetricType, metricTypeLabel, metricUnitLabel, type Metadata, type MetricType } from '../model/metadata.ts'

@@ -9,8 +9,8 @@ import type { RulePairs } from './options.ts'
 import type { LastSamples, SelectLastFunction } from './querying.ts'
 
 /**
- * After a start, alerts that were pending or firing before it get their old times back from ALERTS_FOR_STATE, so that a restart does not make
- * every `for` wait begin anew. Source: prometheus rules/group.go RestoreForState.
+ * After a start, alerts that were pending or firing before it get their old times back from ALERTS_FOR_STATE, so that a restart does not
+ * make every `for` wait begin anew. Source: prometheus rules/group.go RestoreForState.
  */
 
 /**
@@ -93,10 +93,10 @@ export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: nu
 const firingLabels: ReadonlySet<string> = new Set([...metadataLabels, 'alertstate'])
 
 /**
- * Restores alerts that another node evaluated until now, and that ended since or shortly before. The end of an alert is sent repeatedly, in case an
- * Alertmanager missed it, and this node continues to send it. The labels and annotations are evaluated again as of the alert's last slot. If samples
- * cannot be read (`isPartial`), the end of an alert is not certain, so it continues to fire here. So does an alert that fired until this node found it,
- * or after the last slot that this node has evaluated (`evaluatedMs`).
+ * Restores alerts that another node evaluated until now, and that ended since or shortly before. The end of an alert is sent repeatedly, in
+ * case an Alertmanager missed it, and this node continues to send it. The labels and annotations are evaluated again as of the alert's last
+ * slot. If samples cannot be read (`isPartial`), the end of an alert is not certain, so it continues to fire here.
+ * So does an alert that fired until this node found it, or after the last slot that this node has evaluated (`evaluatedMs`).
  * @returns false if series of alerts could not be read. Rejects as selection and queries do.
  */
 export async function restoreEnded(

@@ -1,6 +1,9 @@
 import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../base/metrics.ts'
 
-/** Metrics of rules, with Prometheus' names. Those of a group have the label `rule_group="file;name"`. Source: prometheus rules/group.go NewGroupMetrics. */
+/**
+ * Metrics of rules, with Prometheus' names. Those of a group have the label `rule_group="file;name"`.
+ * Source: prometheus rules/group.go NewGroupMetrics.
+ */
 export class RuleMetrics {
   readonly evaluations: Numbers
   readonly evaluationFailures: Numbers

@@ -37,7 +37,10 @@ export type Rule = {
   lastEvaluationMs: number
 }
 
-/** Creates the rules of a group, and says which of them may run at the same time (null: none). The syntax trees of their expressions are not kept. */
+/**
+ * Creates the rules of a group, and says which of them may run at the same time (null: none).
+ * The syntax trees of their expressions are not kept.
+ */
 export function openRules(
   options: RuleGroup,
   shouldRestore: boolean,

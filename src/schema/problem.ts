@@ -2,7 +2,10 @@
 
 import { showHidden } from '../base/hidden-characters.ts'
 
-/** Line and column count from 1; they are 0 if the problem concerns the whole file. `path` is '' or, for example, `scrape_configs[0].job_name`. */
+/**
+ * Line and column count from 1; they are 0 if the problem concerns the whole file. `path` is '' or, for example,
+ * `scrape_configs[0].job_name`.
+ */
 export type ConfigProblem = Readonly<{ file: string; line: number; column: number; path: string; message: string }>
 
 /** `prometheus.yml:12:5: scrape_configs[0].scrape_interval: not a valid duration string: "abc"`. */

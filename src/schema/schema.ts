@@ -1,4 +1,5 @@
-// Tables that describe the sections of a YAML file: how a value is read (with a position for every problem), its default, and how it is printed.
+// Tables that describe the sections of a YAML file: how a value is read (with a position for every problem), its default,
+// and how it is printed.
 // Values keep the names of the file (`scrape_interval`); the sections convert them to the options that the rest of the program uses.
 //
 //   const retention = struct('config.plain', { time: field(duration()), percentage: field(float()) }, { check })
@@ -459,8 +460,8 @@ export type StructSchema<F extends Fields> = Schema<FieldsValue<F>> & {
 export type Check<V> = (value: V, report: Report) => V | void
 
 /**
- * A map with known keys. `typeName` is the Go type in Prometheus' messages. `check` is called if all of the struct's own values could be read. It reports
- * problems with a key or, with null, with the struct, and may return a changed value.
+ * A map with known keys. `typeName` is the Go type in Prometheus' messages. `check` is called if all of the struct's own values could be
+ * read. It reports problems with a key or, with null, with the struct, and may return a changed value.
  */
 export function struct<F extends Fields>(typeName: string, fields: F, options: { check?: Check<FieldsValue<F>> } = {}): StructSchema<F> {
   const names = Object.keys(fields)

@@ -1,4 +1,5 @@
-// Parses URLs like Go, which accepts more than the web's URL class (relative references, unusual schemes). Accepted URLs are printed unchanged.
+// Parses URLs like Go, which accepts more than the web's URL class (relative references, unusual schemes).
+// Accepted URLs are printed unchanged.
 import { quote } from '../model/labels.ts'
 
 export type GoUrl = Readonly<{

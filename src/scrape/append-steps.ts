@@ -6,7 +6,10 @@ import type { BatchBuilder } from './batch.ts'
 /** Samples that are appended in one step, which takes one or two milliseconds. */
 const partLength = 1 << 15
 
-/** Appends the batch, and adds a promise for each part to `appends`. A batch with native histograms is not divided, because their order among the floats matters. */
+/**
+ * Appends the batch, and adds a promise for each part to `appends`. A batch with native histograms is not divided, because their order
+ * among the floats matters.
+ */
 export function* appendSteps(appender: Appender, builder: BatchBuilder, appends: Promise<AppendResult>[]): Steps {
   const whole = builder.batch()
   if (whole.length <= partLength || whole.histograms !== undefined) {

@@ -1,4 +1,5 @@
-// The samples of one scrape, in columns. All targets of a thread share one builder, because the appender copies a batch before `append` returns.
+// The samples of one scrape, in columns. All targets of a thread share one builder,
+// because the appender copies a batch before `append` returns.
 import { firstCapacity, growTo } from '../base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch, SeriesHandle } from '../model/appender.ts'
 import { staleHigh, staleLow } from '../model/staleness.ts'

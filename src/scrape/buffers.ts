@@ -1,5 +1,6 @@
-// The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare lines. A scrape usually returns it before another one needs it,
-// so all targets share one set. A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
+// The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare lines.
+// A scrape usually returns it before another one needs it, so all targets share one set.
+// A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
 import { Serial } from '../base/serial.ts'
 import { LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
 import { BatchBuilder } from './batch.ts'
@@ -64,7 +65,10 @@ export class BufferPool {
     this.#free.push(buffers)
   }
 
-  /** Runs long scrapes one after the other. Running them at the same time would not make them faster, and all of them would hold large buffers. */
+  /**
+   * Runs long scrapes one after the other.
+   * Running them at the same time would not make them faster, and all of them would hold large buffers.
+   */
   oneByOne<T>(work: () => Promise<T>): Promise<T> {
     return this.#long.run(work)
   }

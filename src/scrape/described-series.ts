@@ -1,5 +1,5 @@
-// --enable-feature=metadata-relabeling: metric_relabel_configs can read and change type, unit and help text of a metric. So the labels of a series depend on the metadata
-// before it in the response, and metadata is reported as the rules have changed it.
+// --enable-feature=metadata-relabeling: metric_relabel_configs can read and change type, unit and help text of a metric.
+// So the labels of a series depend on the metadata before it in the response, and metadata is reported as the rules have changed it.
 import { metricName, type Labels } from '../model/labels.ts'
 import { metricTypeLabel, metricUnitLabel, type Metadata } from '../model/metadata.ts'
 import type { MetadataRelabeling } from '../relabel/relabel.ts'

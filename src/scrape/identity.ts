@@ -1,4 +1,5 @@
-// Numbers of 53 bits that identify a series, to recognize it when a target writes its labels in another way than before. Such a series has not ended.
+// Numbers of 53 bits that identify a series, to recognize it when a target writes its labels in another way than before.
+// Such a series has not ended.
 import { readLabels } from '../../protocols/exposition/entries.ts'
 import { entry, LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
 import type { Labels } from '../model/labels.ts'
@@ -10,7 +11,10 @@ const [factorA, factorB] = [0x01000193, 0x85ebca6b]
 /** Joins two hashes into one number that a double holds exactly. */
 const joined = (a: number, b: number): number => (a >>> 0) * 0x200000 + (b >>> 11)
 
-/** The identity of a series as it is written, `name{a="1",b="2"}`. It does not depend on the order of labels, and ignores spaces and empty labels. */
+/**
+ * The identity of a series as it is written, `name{a="1",b="2"}`.
+ * It does not depend on the order of labels, and ignores spaces and empty labels.
+ */
 export function lineIdentity(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let [sumA, sumB, a, b] = [0, 0, seed, ~seed]
   /** Start of the current value; 0 outside of quotes. */

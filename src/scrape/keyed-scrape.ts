@@ -1,5 +1,6 @@
-// Reads answers with a map from exposed series to handles, and an object for each series. This is for protobuf, for conversion of classic histograms, and for feature flags that
-// need more than one line at a time (start times, type and unit labels). LayoutScrape reads plain formats faster.
+// Reads answers with a map from exposed series to handles, and an object for each series.
+// This is for protobuf, for conversion of classic histograms, and for feature flags that need more than one line at a time (start times,
+// type and unit labels). LayoutScrape reads plain formats faster.
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'

@@ -4,7 +4,8 @@
 //          └──no──▶ read the line in full, look a few entries ahead, then in an index of    (#changed: from the first difference to the end,
 //                   all prefixes; unknown series get their labels and a handle               and a new layout is made)
 //
-// Nothing outside changes until the whole response has proved valid. A failed scrape releases the series that it opened, and leaves the layout as it was.
+// Nothing outside changes until the whole response has proved valid.
+// A failed scrape releases the series that it opened, and leaves the layout as it was.
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'
@@ -60,7 +61,10 @@ const lookAhead = 16
 const plainSample = flag.sample | flag.tracked
 
 export class LayoutScrape implements SeriesCache {
-  /** The format of the body at hand. A target may change it from scrape to scrape, because prefixes of lines are the same in all text formats. */
+  /**
+   * The format of the body at hand. A target may change it from scrape to scrape,
+   * because prefixes of lines are the same in all text formats.
+   */
   #dialect: Dialect = 'text'
   /** The format that the layout was made from. */
   #layoutDialect: Dialect = 'text'
@@ -447,7 +451,8 @@ export class LayoutScrape implements SeriesCache {
   }
 
   /**
-   * Handles lines behind a change that are again the same as before. They are only counted, and copied together at the end of the run. Continues at `#at`.
+   * Handles lines behind a change that are again the same as before. They are only counted, and copied together at the end of the run.
+   * Continues at `#at`.
    * @returns true if the step ends before the run does.
    */
   #sideBySide(batch: BatchBuilder, before: FlatLayout, count: number): boolean {

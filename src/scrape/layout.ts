@@ -1,11 +1,13 @@
-// The layout of a target's last response, in as little memory as possible: for each entry (line) the name and labels as bytes, without what the previous entry also has, and its series.
+// The layout of a target's last response, in as little memory as possible: for each entry (line) the name and labels as bytes, without what
+// the previous entry also has, and its series.
 //
 //   entry k   │ shared[k] │ bytes taken over from the start of entry k − 1's prefix
 //             │ suffixes[ends[k − 1], ends[k]) │ the other bytes of its prefix
 //             │ handles[k], flags[k]
 //
-// A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same answer, which equals entry k − 1; then the suffix is
-// compared. Values, times and exemplars are not stored. An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
+// A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same answer, which equals
+// entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
+// An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
 import { commonPrefix, copyRange, viewOf } from '../base/byte-ranges.ts'
 import { firstCapacity } from '../base/grow-column.ts'
 import type { Steps } from '../base/steps.ts'

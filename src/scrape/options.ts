@@ -116,7 +116,10 @@ export type ScrapeFeatures = Readonly<{
   openMetrics2: boolean
   /** `exemplar-storage`: without it exemplars are not looked at. */
   exemplarStorage: boolean
-  /** How far the time of a scrape may be from its slot, so that samples get the time of the slot; also limited to a hundredth of the interval. Infinity: samples always get the time of the slot. */
+  /**
+   * How far the time of a scrape may be from its slot, so that samples get the time of the slot; also limited to a hundredth of the
+   * interval. Infinity: samples always get the time of the slot.
+   */
   timestampToleranceMs: number
 }>
 

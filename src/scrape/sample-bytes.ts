@@ -1,5 +1,5 @@
-// Makes the canonical label bytes of a new series directly from its line, without strings. This works for ordinary lines of ordinary jobs. SampleLabels handles all others, and
-// their errors: quoted names, escapes, repeated labels, and labels that the target has too.
+// Makes the canonical label bytes of a new series directly from its line, without strings. This works for ordinary lines of ordinary jobs.
+// SampleLabels handles all others, and their errors: quoted names, escapes, repeated labels, and labels that the target has too.
 //
 //   http_requests_total{code="200",method="get"} + instance="a:1", job="x"  ─▶  __name__ code instance job method, lengths before them
 import { limits } from '../base/limits.ts'
@@ -92,7 +92,10 @@ function compareBytes(a: Uint8Array, aFrom: number, aTo: number, b: Uint8Array, 
   return aTo - aFrom - (bTo - bFrom)
 }
 
-/** Sorts the names. An insertion sort is enough, because there are few and they are nearly sorted. @returns false if a name is quoted or repeated. */
+/**
+ * Sorts the names. An insertion sort is enough, because there are few and they are nearly sorted.
+ * @returns false if a name is quoted or repeated.
+ */
 function sortNames(reader: LineReader): boolean {
   const { bytes, labels, labelCount } = reader
   if (labelCount >= scratch.order.length) scratch.order = new Int32Array(labelCount * 2)

@@ -51,7 +51,10 @@ export class SampleLabels {
     this.#bytes = limited || !relabeling.empty ? null : new SampleBytes(target)
   }
 
-  /** The result of `of` for the line that was read, as canonical label bytes; a view that is valid until the next call. Null: `of` has to be called. */
+  /**
+   * The result of `of` for the line that was read, as canonical label bytes; a view that is valid until the next call.
+   * Null: `of` has to be called.
+   */
   bytesOf(reader: LineReader, view: DataView, type: MetricType): Uint8Array | null {
     return this.#bytes === null ? null : this.#bytes.of(reader, view, type)
   }
@@ -220,8 +223,8 @@ function withExported(merged: string[], conflicts: string[]): Labels {
 }
 
 /**
- * Labels of a report series (`up`, `scrape_duration_seconds` …): those of the target, with the metric name. The target has no label `__name__`,
- * because names that begin with `__` are not public.
+ * Labels of a report series (`up`, `scrape_duration_seconds` …): those of the target, with the metric name.
+ * The target has no label `__name__`, because names that begin with `__` are not public.
  */
 export function reportLabels(name: string, target: Labels): Labels {
   const out: string[] = []

@@ -1,4 +1,5 @@
-// What Promhive remembers about the series of a target between scrapes. LayoutScrape does this for plain text and OpenMetrics, and is faster; KeyedScrape for everything else.
+// What Promhive remembers about the series of a target between scrapes. LayoutScrape does this for plain text and OpenMetrics, and is
+// faster; KeyedScrape for everything else.
 import type { Steps } from '../base/steps.ts'
 import { hasRepeatedName, type Labels } from '../model/labels.ts'
 import type { Metadata } from '../model/metadata.ts'
@@ -8,8 +9,8 @@ import type { ScrapeBuffers } from './buffers.ts'
 
 export interface SeriesCache {
   /**
-   * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape must fail. Then, and also if the steps are
-   * not continued, the batch is empty and the cache unchanged. `counts` is filled in any case.
+   * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape
+   * must fail. Then, and also if the steps are not continued, the batch is empty and the cache unchanged. `counts` is filled in any case.
    */
   ingest(body: Uint8Array, format: ExpositionFormat, buffers: ScrapeBuffers, nowMs: number, counts: ScrapeCounts): Steps
   /** Adds staleness markers for all series, once: after a failed or empty scrape, and at the end. */

@@ -1,9 +1,11 @@
-// Scrapes one target: fetches, reads the response, adds report series and appends. It also keeps what the API shows of the target. The target's actor decides when.
+// Scrapes one target: fetches, reads the response, adds report series and appends. It also keeps what the API shows of the target.
+// The target's actor decides when.
 //
 //   fetch ──▶ ingest into the shared batch ──▶ staleness markers, report series ──▶ append
 //     └─ failed ──▶ staleness markers for everything, `up` 0
 //
-// Nearly every scrape does this in one go. A scrape with so many new series that it takes longer than a time slice lets the thread do other work in between.
+// Nearly every scrape does this in one go.
+// A scrape with so many new series that it takes longer than a time slice lets the thread do other work in between.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
@@ -101,7 +103,10 @@ export class TargetScrape {
   /** The rest of a scrape that takes more than one time slice, from its body to the append. */
   #slow: Steps<string> | null = null
 
-  /** Whether another node may scrape the target for the same slot. Samples that the other node has stored earlier are then refused here, which is not logged. */
+  /**
+   * Whether another node may scrape the target for the same slot.
+   * Samples that the other node has stored earlier are then refused here, which is not logged.
+   */
   isMoving: () => boolean = () => false
   health: TargetHealth = 'unknown'
   lastError = ''
@@ -363,11 +368,13 @@ export class TargetScrape {
       void what.catch((thrown: unknown) => {
         logger.debug({ target: this.#target.url, err: messageOf(thrown) }, 'Append of markers failed')
       })
-    // Samples at start times come first, because they are older. The storage may refuse them although nothing is wrong, so refusals are not counted
+    // Samples at start times come first, because they are older.
+    // The storage may refuse them although nothing is wrong, so refusals are not counted
     if (starts.length > 0 || starts.histograms.length > 0) quietly(appender.append(starts.batch()))
     const appends: Promise<AppendResult>[] = []
     yield* appendSteps(appender, batch, appends)
-    // The append is not awaited, because the next scrape must not wait for a storage that is busy with a query. The appender limits the number of unfinished appends
+    // The append is not awaited, because the next scrape must not wait for a storage that is busy with a query.
+    // The appender limits the number of unfinished appends
     const { duplicates, outOfBounds } = this.#counts
     const isMoving = this.isMoving()
     const appended = appends.length === 1 ? appends[0]! : Promise.all(appends).then(sumResults)
@@ -423,7 +430,10 @@ export class TargetScrape {
     this.#lastStartMs = startMs
   }
 
-  /** The quick cache (LayoutScrape) if it can read this format under these options. Protobuf and OpenMetrics 2.0 have caches of their own, because they name series differently than text. */
+  /**
+   * The quick cache (LayoutScrape) if it can read this format under these options. Protobuf and OpenMetrics 2.0 have caches of their own,
+   * because they name series differently than text.
+   */
   #cacheKindFor(format: ExpositionFormat): CacheKind {
     const { features } = this.#supplies
     if (format === 'protobuf' || format === 'openmetrics2') return format

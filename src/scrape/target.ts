@@ -148,7 +148,10 @@ function publicLabels(labels: Labels): Labels {
   return out
 }
 
-/** The URL as Go's net/url prints it, with an escaped path and parameters sorted by name. `__param_<name>` replaces the first value of a parameter. */
+/**
+ * The URL as Go's net/url prints it, with an escaped path and parameters sorted by name.
+ * `__param_<name>` replaces the first value of a parameter.
+ */
 export function targetUrl(labels: Labels, params: Readonly<Record<string, readonly string[]>>): string {
   const query = new Map<string, string[]>(Object.entries(params).map(([name, values]) => [name, values.slice()]))
   for (let i = 0; i < labels.length; i += 2) {

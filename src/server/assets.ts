@@ -1,5 +1,5 @@
-// Serves files as they are: those of the web application, and of --web.user-assets. The HTTP edge removes dot segments from paths. Here, symbolic links are
-// resolved as well, and files outside of the directory are refused.
+// Serves files as they are: those of the web application, and of --web.user-assets. The HTTP edge removes dot segments from paths.
+// Here, symbolic links are resolved as well, and files outside of the directory are refused.
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'

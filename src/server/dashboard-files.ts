@@ -1,4 +1,5 @@
-// Lists the files below --web.dashboards. Mounted ConfigMaps consist of links, so links are followed, but only to files below this directory.
+// Lists the files below --web.dashboards. Mounted ConfigMaps consist of links, so links are followed,
+// but only to files below this directory.
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DashboardFiles } from '../dashboards/library.ts'

@@ -1,5 +1,5 @@
-// The program of a thread that parses rule files, so that a large reload does not block the main thread. It returns the rules in pieces, each of which takes the main
-// thread a few milliseconds.
+// The program of a thread that parses rule files, so that a large reload does not block the main thread.
+// It returns the rules in pieces, each of which takes the main thread a few milliseconds.
 //
 //   ◀── {file, text, nameValidation}     ──▶ {rules}… {file, result: the rest}
 import type { RuleFilesResult } from '../config/rule-files.ts'

@@ -7,7 +7,10 @@ import type { TemplateEnv, TemplateSample } from './functions.ts'
 import { prometheusFunctions } from './functions.ts'
 import { MapValue, PrintedValue, StructValue } from './value.ts'
 
-/** Templates in labels and annotations of alerting rules. They have `.Labels`, `.ExternalLabels`, `.ExternalURL`, `.Value`, and variables with the same values. */
+/**
+ * Templates in labels and annotations of alerting rules.
+ * They have `.Labels`, `.ExternalLabels`, `.ExternalURL`, `.Value`, and variables with the same values.
+ */
 
 /** Is put before each alert template. As in Prometheus, it is part of the text, so the columns in error messages include it. */
 const definitions = '{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}'

@@ -15,7 +15,8 @@ export type ConsoleLibrary = Readonly<{ name: string; text: string }>
 
 /**
  * Parses a page and its libraries and escapes them for HTML.
- * @returns the template, or the first problem with Go's message: `template: …` if it cannot be parsed, `html/template:…` if it is not safe HTML.
+ * @returns the template, or the first problem with Go's message: `template: …` if it cannot be parsed,
+ *   `html/template:…` if it is not safe HTML.
  */
 export function parseConsole(name: string, text: string, libraries: readonly ConsoleLibrary[]): ParsedTemplate<TemplateEnv> {
   return parseHtml(name, definitions + text, libraries)
@@ -42,7 +43,10 @@ const valuesMethods: Methods<MapValue> = {
   Has: { params: ['string'], call: (values, [name]) => values.entries.has(name as string) },
 }
 
-/** The data of a console template. `.RawParams` has all values of the URL parameters, `.Params` the first value of each; `path` has no slash at the start. */
+/**
+ * The data of a console template. `.RawParams` has all values of the URL parameters, `.Params` the first value of each;
+ * `path` has no slash at the start.
+ */
 export function consoleData(rawParams: ReadonlyMap<string, readonly string[]>, path: string, externalLabels: MapValue): StructValue {
   const first = new Map(Array.from(rawParams, ([name, values]) => [name, values[0] ?? '']))
   const all = new Map(Array.from(rawParams, ([name, values]) => [name, new ListValue(values, '[]string')]))

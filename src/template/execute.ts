@@ -24,7 +24,8 @@ import {
 } from './value.ts'
 
 /**
- * Executes the bodies of a template with some data. Execution is synchronous and bounded; expand.ts answers functions that need data from outside.
+ * Executes the bodies of a template with some data.
+ * Execution is synchronous and bounded; expand.ts answers functions that need data from outside.
  * Source of the rules and messages: Go's text/template/exec.go. `#node` is the current node in Go's terms, because messages name it.
  */
 

@@ -10,8 +10,9 @@ import type { FunctionTable } from './value.ts'
 /**
  * Parses and expands templates.
  *
- * Templates are executed synchronously. If a function such as `query` needs data from outside, the execution ends with a question. When the question has
- * been answered, the template is executed again with all answers so far. It gets the same answers as before, so it asks the same questions up to the new one.
+ * Templates are executed synchronously. If a function such as `query` needs data from outside, the execution ends with a question.
+ * When the question has been answered, the template is executed again with all answers so far.
+ * It gets the same answers as before, so it asks the same questions up to the new one.
  * Nearly all templates ask no questions, and never wait.
  */
 
@@ -46,7 +47,8 @@ export function parseTemplate<E>(
   }
   const all = new Map(onto?.bodies)
   for (const body of bodies) {
-    // Empty bodies replace nothing. So a text with only definitions does not hide a body with its name, and an empty definition does not hide an earlier one
+    // Empty bodies replace nothing. So a text with only definitions does not hide a body with its name,
+    // and an empty definition does not hide an earlier one
     if (all.has(body.name) && body.root.nodes.every((node) => node.kind === 'text' && node.text.trim() === '')) continue
     all.set(body.name, body)
   }

@@ -324,7 +324,10 @@ function afterJs(c: HtmlContext, text: string): Step {
 
 const regexpKeywords = new Set('break case continue delete do else finally in instanceof return throw try typeof void'.split(' '))
 
-/** Whether a `/` after this JavaScript starts a regular expression. Decided by the last word or character; `before` if there is only white space. */
+/**
+ * Whether a `/` after this JavaScript starts a regular expression.
+ * Decided by the last word or character; `before` if there is only white space.
+ */
 function slashAfter(text: string, before: HtmlContext['jsSlash']): HtmlContext['jsSlash'] {
   const code = text.replace(/[\f\n\r\t\v \u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff]+$/, '')
   const last = code.at(-1)

@@ -19,7 +19,8 @@ import { escapers } from './html-escapers.ts'
 import { FunctionError } from './value.ts'
 
 /**
- * Makes a template safe for HTML. Each action gets the escapers for its position in the document, and comments and single `<` are removed from the text.
+ * Makes a template safe for HTML. Each action gets the escapers for its position in the document,
+ * and comments and single `<` are removed from the text.
  * A body that is called at different kinds of positions is copied for each of them. Source of the rules: Go's html/template/escape.go.
  */
 

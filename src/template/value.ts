@@ -20,7 +20,10 @@ export type Method<T> = Readonly<{
   call: (receiver: T, args: readonly unknown[]) => unknown
 }>
 
-/** The name of a Go type, such as 'string', 'interface {}' or '*template.sample'. 'reflect.Value' stands for a parameter that takes any value unchanged. */
+/**
+ * The name of a Go type, such as 'string',
+ * 'interface {}' or '*template.sample'. 'reflect.Value' stands for a parameter that takes any value unchanged.
+ */
 export type GoType = string
 
 export class MapValue {
@@ -85,7 +88,10 @@ export class StructValue {
   }
 }
 
-/** An item of a list that `range` and JSON skip, while `len`, `index` and `slice` still see it. This shortens a template's output without changing its counts. */
+/**
+ * An item of a list that `range` and JSON skip, while `len`, `index` and `slice` still see it.
+ * This shortens a template's output without changing its counts.
+ */
 export class OmittedValue extends StructValue {}
 
 /** A value that can only be printed, such as a histogram. */

@@ -1,4 +1,5 @@
-// Sends spans to a collector in batches, with OpenTelemetry's protocol over HTTP or gRPC. Spans that the collector does not accept in time are dropped:
+// Sends spans to a collector in batches, with OpenTelemetry's protocol over HTTP or gRPC.
+// Spans that the collector does not accept in time are dropped:
 // traces may be late or incomplete, and nothing waits for them.
 //
 //   ended span ─▶ queue ─ 512 of them, or 5 s ─▶ request ─▶ taken

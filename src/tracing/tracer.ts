@@ -49,7 +49,10 @@ function hexId(random: Random, bytes: number): string {
 type Trace = Readonly<{
   deps: TracerDependencies
   id: string
-  /** Wall time at which the monotonic clock was 0. It is the same for all spans, so that they fit together even if the wall clock is changed. */
+  /**
+   * Wall time at which the monotonic clock was 0.
+   * It is the same for all spans, so that they fit together even if the wall clock is changed.
+   */
   epochMs: number
 }>
 

@@ -72,7 +72,10 @@ export function deadReceivers(history: HistoryResponse | undefined): readonly De
   }).filter((one) => one !== null)
 }
 
-/** By the fingerprint of an alert: its last notification, if that failed. Receivers that cannot be reached are left out, because they are reported once for all alerts. */
+/**
+ * By the fingerprint of an alert: its last notification, if that failed. Receivers that cannot be reached are left out, because they are
+ * reported once for all alerts.
+ */
 export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<string, DecisionResponse> {
   const dead = new Set(deadReceivers(history).map(({ receiver }) => receiver))
   const seen = new Set<string>()
@@ -107,8 +110,9 @@ export const selectorOf = (labels: LabelSet, more = ''): string =>
   `{${[...Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex: false, isEqual: true })), ...(more === '' ? [] : [more])].join(', ')}}` // prettier-ignore
 
 /**
- * A query for the time, in seconds, at which each alert began that is active now and was active five minutes ago. The value of ALERTS_FOR_STATE is the time that the
- * rule knows, which changes at a restart. So the right time is the first value after the last gap or, without a gap within the day, the lowest value of the day.
+ * A query for the time, in seconds, at which each alert began that is active now and was active five minutes ago.
+ * The value of ALERTS_FOR_STATE is the time that the rule knows, which changes at a restart.
+ * So the right time is the first value after the last gap or, without a gap within the day, the lowest value of the day.
  * @param selector `{…}`, or '' for all alerts.
  */
 export function beginsQuery(selector: string): string {

@@ -1,7 +1,10 @@
 // Summarizes the decisions of an Alertmanager about an alert in a few lines.
 import type { DecisionResponse } from '../../protocols/http/decision-responses.ts'
 
-/** Decisions that are not shown: that an alert has joined a group, that another peer notifies first, that the receiver has already been notified. */
+/**
+ * Decisions that are not shown: that an alert has joined a group, that another peer notifies first,
+ * that the receiver has already been notified.
+ */
 const asides: readonly string[] = ['joined', 'waiting', 'deduplicated']
 
 /** Joins equal decisions for the same receiver into one line, with their number. The newest comes first. */

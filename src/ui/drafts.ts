@@ -1,4 +1,5 @@
-// Keeps text that the user has typed but not sent. It is restored when the page is opened or loaded again, and is deleted with the browser's tab.
+// Keeps text that the user has typed but not sent.
+// It is restored when the page is opened or loaded again, and is deleted with the browser's tab.
 
 export function draft(key: string): string | null {
   try {

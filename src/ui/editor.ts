@@ -1,5 +1,5 @@
-// The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it is loaded after the first answer
-// has been drawn.
+// The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it is loaded after the
+// first answer has been drawn.
 import { autocompletion, closeBrackets } from '@codemirror/autocomplete'
 import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from '@codemirror/commands'
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from '@codemirror/language'
@@ -40,8 +40,8 @@ const look = EditorView.theme({
 })
 
 /**
- * Replaces selected text without the browser's own editing. The browser would keep the colours of the old text as a style attribute, which the content security policy
- * forbids, and would report a violation.
+ * Replaces selected text without the browser's own editing. The browser would keep the colours of the old text as a style attribute, which
+ * the content security policy forbids, and would report a violation.
  */
 function replaceSelected({ inputType, data }: InputEvent, view: EditorView): boolean {
   const { from, to, empty } = view.state.selection.main
@@ -53,7 +53,8 @@ function replaceSelected({ inputType, data }: InputEvent, view: EditorView): boo
 }
 
 export function openEditor(place: HTMLElement, { text, label, hint, changed, run, cancel }: EditorDependencies): Editor {
-  // In a shadow root, CodeMirror sets its styles as objects, which the content security policy allows. Otherwise it would add a style element, which the policy forbids
+  // In a shadow root, CodeMirror sets its styles as objects, which the content security policy allows.
+  // Otherwise it would add a style element, which the policy forbids
   const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' })
   const promql = new PromQLExtension().setComplete({ remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} } })
   const view = new EditorView({

@@ -50,7 +50,10 @@ export function exportedQueries(): string {
   return `${JSON.stringify({ named: namedQueries(), history: pastQueries() }, null, 2)}\n`
 }
 
-/** Adds the queries of a file. If a name is in use for another query, the new one gets a number. @returns the number of new queries, or an error message. */
+/**
+ * Adds the queries of a file. If a name is in use for another query, the new one gets a number.
+ * @returns the number of new queries, or an error message.
+ */
 export function importQueries(text: string): number | string {
   const found = read(text) as Readonly<{ named?: unknown; history?: unknown }> | null
   if (!Array.isArray(found?.named)) return 'This file was not exported here.'

@@ -1,4 +1,5 @@
-// Converts links of Alertmanager's own web application, which are in old notifications. Their page is behind `#`, so only the browser sees it.
+// Converts links of Alertmanager's own web application, which are in old notifications.
+// Their page is behind `#`, so only the browser sees it.
 
 /** The kind of server that has sent this page. */
 export type Serves = 'prometheus' | 'alertmanager'
@@ -9,7 +10,8 @@ export function newAddress(hash: string, serves: Serves): string | null {
   if (found === null || !hash.startsWith('#/')) return null
   const [page = '', ...rest] = found[1]!.split('/').filter((part) => part !== '')
   const parameters = new URLSearchParams(found[2] ?? '')
-  // An Alertmanager knows only the address of an alert's query, so it makes links to an alert's page by adding this part (storyLink in text.ts)
+  // An Alertmanager knows only the address of an alert's query,
+  // so it makes links to an alert's page by adding this part (storyLink in text.ts)
   if (serves === 'prometheus' && page === 'alert') return withParameters(page, parameters)
   // This server is a Prometheus, which knows the addresses of the Alertmanagers
   if (serves === 'prometheus') return `alertmanager-discovery?${new URLSearchParams({ link: hash }).toString()}`

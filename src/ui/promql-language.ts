@@ -1,4 +1,5 @@
-// PromQL for the editor. The published grammar is older than the server's. So the parser gets a text of the same length, in which newer syntax is replaced by older syntax.
+// PromQL for the editor. The published grammar is older than the server's. So the parser gets a text of the same length, in which newer
+// syntax is replaced by older syntax.
 import type { CompletionResult, CompletionSource } from '@codemirror/autocomplete'
 import { Language, LRLanguage } from '@codemirror/language'
 import { linter, type LintSource } from '@codemirror/lint'

@@ -85,7 +85,8 @@ export function shortNumber(value: number, digits = 4): string {
 }
 
 /**
- * Rounds unformatted floats in an annotation, because `{{ $value }}` prints 93.33333333333333. They are recognized by using all digits of a float.
+ * Rounds unformatted floats in an annotation, because `{{ $value }}` prints 93.33333333333333.
+ * They are recognized by using all digits of a float.
  * Other numbers may be versions, timestamps or identifiers, and stay as they are.
  */
 export const shortened = (text: string): string =>
@@ -175,7 +176,10 @@ export const queryLink = (expr: string | readonly string[], tab: 'graph' | 'tabl
 /** The page of an alert, which has the alert's labels in its address. */
 export const alertLink = (labels: LabelSet): string => `alert?${new URLSearchParams(labels).toString()}`
 
-/** The page of an alert, from an Alertmanager, which knows only the address of the alert's query. If that server is not a Promhive, it shows the query. */
+/**
+ * The page of an alert, from an Alertmanager, which knows only the address of the alert's query.
+ * If that server is not a Promhive, it shows the query.
+ */
 export const storyLink = (source: string, labels: LabelSet): string => (source.includes('#') ? source : `${source}#/${alertLink(labels)}`)
 
 export function bytesText(bytes: number): string {

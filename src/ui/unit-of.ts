@@ -1,4 +1,5 @@
-// Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus' conventions. Units have Grafana's names.
+// Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus' conventions.
+// Units have Grafana's names.
 import type { QueryPart } from '../../protocols/http/query-parts.ts'
 
 /** `isRate`: the unit is per second. `''`: a number without a unit. */

@@ -28,7 +28,10 @@ export function ownAlertmanager(flags: Flags): string {
   return `${location.protocol}//${location.hostname}:${port}`
 }
 
-/** A link to the form for a new silence, filled in with labels. It has the form of Alertmanager's own links, so it works for any Alertmanager. */
+/**
+ * A link to the form for a new silence, filled in with labels.
+ * It has the form of Alertmanager's own links, so it works for any Alertmanager.
+ */
 export function silenceLink(alertmanager: string, labels: LabelSet): string {
   const matchers = Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true }))
   return `${alertmanager}/#/silences/new?${new URLSearchParams({ filter: `{${matchersText(matchers)}}` }).toString()}`

@@ -1,4 +1,5 @@
-// Prints a tree on one line, so that parsing the text gives the same values. Scalars keep their spelling: only a schema knows whether `yes` or `1.10` is text.
+// Prints a tree on one line, so that parsing the text gives the same values.
+// Scalars keep their spelling: only a schema knows whether `yes` or `1.10` is text.
 import { resolveScalar } from './scalar.ts'
 import type { YamlNode } from './tree.ts'
 

@@ -1,6 +1,7 @@
-// Converts the YAML that go-yaml accepts, which reads Prometheus' files, to text that a YAML 1.2 parser accepts. go-yaml is less strict about values of several lines: items in
-// brackets and the lines of a quoted text need no indentation, and tabs may be between them. Comments need no space before them, and there are more line ends than LF. So a scanner
-// with go-yaml's rules finds the tokens, and writes each text and each bracketed collection of several lines on a single line. Everything else is unchanged, and every offset can be
+// Converts the YAML that go-yaml accepts, which reads Prometheus' files, to text that a YAML 1.2 parser accepts. go-yaml is less strict
+// about values of several lines: items in brackets and the lines of a quoted text need no indentation, and tabs may be between them.
+// Comments need no space before them, and there are more line ends than LF. So a scanner with go-yaml's rules finds the tokens, and writes
+// each text and each bracketed collection of several lines on a single line. Everything else is unchanged, and every offset can be
 // converted to one in the original.
 //
 //   targets: [              targets: [ 'a:1', 'b:1' ]
@@ -98,7 +99,10 @@ function lineEndValue(char: string): string {
   return char === '\u2028' || char === '\u2029' ? char : '\n'
 }
 
-/** Folds text of several lines: removes spaces around line ends, replaces a single line end by a space, and keeps all but the first of several line ends. */
+/**
+ * Folds text of several lines: removes spaces around line ends, replaces a single line end by a space,
+ * and keeps all but the first of several line ends.
+ */
 class Folded {
   text = ''
   #blanks = ''
@@ -425,7 +429,9 @@ class Scanner {
     if (this.#at < text.length) this.#newLine()
     let indent = increment === 0 ? 0 : Math.max(this.#indent, 0) + increment
 
-    /** Lines without text. If no indentation was given, it is that of the first line with text. False if there are tabs in the indentation. */
+    /**
+     * Lines without text. If no indentation was given, it is that of the first line with text. False if there are tabs in the indentation.
+     */
     let emptyLines = ''
     const skipEmpty = (): boolean => {
       let widest = 0

@@ -1,4 +1,5 @@
-// Parses YAML into a small tree. Each node has its position, aliases are shared nodes, and scalars are texts until a schema interprets them.
+// Parses YAML into a small tree. Each node has its position, aliases are shared nodes,
+// and scalars are texts until a schema interprets them.
 // The dialect is that of Prometheus' parser (YAML 1.1 as in go-yaml): only the first document is read, and `<<` merges.
 import { isAlias, isMap, isScalar, isSeq, parseAllDocuments } from 'yaml'
 import type { Node, ParsedNode } from 'yaml'
@@ -13,7 +14,10 @@ export type YamlMap = Readonly<{ kind: 'map'; pairs: readonly YamlPair[]; tag: s
 export type YamlList = Readonly<{ kind: 'list'; items: readonly YamlNode[]; tag: string; at: number }>
 export type YamlNode = YamlScalar | YamlMap | YamlList
 
-/** Line and column begin at 1; 0 if the problem concerns the whole file. `path` is always '', because the tree does not know the names of settings. */
+/**
+ * Line and column begin at 1; 0 if the problem concerns the whole file.
+ * `path` is always '', because the tree does not know the names of settings.
+ */
 export type YamlProblem = Readonly<{ file: string; line: number; column: number; path: string; message: string }>
 
 export type YamlTree = Readonly<{
@@ -32,7 +36,10 @@ const syntaxProblemsMax = 20
 
 const nullAt = (at: number): YamlScalar => ({ kind: 'scalar', text: '', plain: true, tag: '', at })
 
-/** `version` is that of go-yaml. In version 3, an explicit key wins over a merged one, wherever it is; in version 2, the later of the two wins. */
+/**
+ * `version` is that of go-yaml. In version 3, an explicit key wins over a merged one, wherever it is; in version 2,
+ * the later of the two wins.
+ */
 export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlTree {
   const problems: YamlProblem[] = []
   const place = placesIn(text)
@@ -240,7 +247,10 @@ function placesIn(text: string): YamlTree['place'] {
   }
 }
 
-/** Decodes base64 to text. Invalid UTF-8 bytes become single surrogates, which names and values must not have. Null if the text is not base64. */
+/**
+ * Decodes base64 to text. Invalid UTF-8 bytes become single surrogates, which names and values must not have.
+ * Null if the text is not base64.
+ */
 function decodeBinary(text: string): string | null {
   const packed = text.replace(/[\r\n]/g, '')
   if (packed.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(packed)) return null

@@ -1,4 +1,5 @@
-// What an Alertmanager costs: alerts that are renewed again and again, silences, inhibition, groups that are told of, pages and scrapes beside it.
+// What an Alertmanager costs: alerts that are renewed again and again, silences, inhibition, groups that are told of,
+// pages and scrapes beside it.
 // Small in every run; BENCH=1: 10,000 alerts in 1,000 groups, 500 silences, 100 inhibition rules for 75 seconds.
 // BENCH_GROUPS=10000 makes it 100,000 alerts.
 // BENCH_PEERS=/usr/bin/prometheus-alertmanager,… puts other programs with Alertmanager's flags through the same, one after the other.

@@ -1,4 +1,5 @@
-// A year of history from a cold start: requests to the bucket, and CPU time; and the memory that a large bucket takes. With BENCH=1 a year of 100 series at five-minute resolution, otherwise some weeks of ten.
+// A year of history from a cold start: requests to the bucket, and CPU time; and the memory that a large bucket takes.
+// With BENCH=1 a year of 100 series at five-minute resolution, otherwise some weeks of ten.
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'

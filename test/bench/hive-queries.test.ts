@@ -1,7 +1,8 @@
-// How much faster three nodes answer heavy queries than one. A machine of two cores cannot show it by the clock: what counts is the CPU time of the busiest
-// node, which is what answers take where each node has a core to itself. All run on one core in turn, as two that work at the same time slow each other down.
-// The nodes are asked in turn, as by a load balancer; and then one of them alone, which has the most to do: that is how much sooner a single answer comes. Only
-// with BENCH=1.
+// How much faster three nodes answer heavy queries than one. A machine of two cores cannot show it by the clock: what counts is the CPU
+// time of the busiest node, which is what answers take where each node has a core to itself.
+// All run on one core in turn, as two that work at the same time slow each other down.
+// The nodes are asked in turn, as by a load balancer; and then one of them alone, which has the most to do: that is how much sooner a
+// single answer comes. Only with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
 import { cpuOf } from '../support/cpu.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
@@ -41,8 +42,8 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     const ask = async (server: Server, query: string): Promise<unknown> =>
       server.api('query_range', { query, start: String(startMs / 1000), end: String(endMs / 1000), step: '15' })
     /**
-     * By query, s of the lone server, and of each node when these are asked in turn. The lone one is asked in between, so that whatever else the machine does
-     * falls on both. All are warm, as servers are after their first minute.
+     * By query, s of the lone server, and of each node when these are asked in turn. The lone one is asked in between, so that whatever
+     * else the machine does falls on both. All are warm, as servers are after their first minute.
      */
     const costsOf = async (lone: Server, asked: readonly Server[], nodes: readonly Server[]): Promise<(readonly [number, number[]])[]> => {
       const costs: (readonly [number, number[]])[] = []
@@ -86,7 +87,8 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     const settled = async (): Promise<boolean> => (await nodes[0]!.api<{ settled: boolean }>('cluster')).settled
     await until('the hive has settled', settled, 60_000)
     await write(nodes[1]!)
-    // for ten seconds after a move, nodes ask the servers how far the log goes; snapshots of what was written follow when it has been quiet for a while
+    // for ten seconds after a move, nodes ask the servers how far the log goes;
+    // snapshots of what was written follow when it has been quiet for a while
     await new Promise((resolve) => setTimeout(resolve, 35_000))
     const times = async (how: string, asked: readonly Server[]): Promise<number> => {
       let [sum, busiest] = [0, 0]

@@ -1,6 +1,7 @@
-// What a sample costs in a hive of three nodes with two replicas, as CPU time of all processes, three NATS servers with three replicas included: beside a lone
-// server, and beside the hive of another version. Both scrape the same targets at the same time, because what else the machine does changes such figures by a
-// tenth. Large sizes only: BENCH=1. NATS_SERVERS=1 takes one server. BESIDE=…/src/cli/promhive.ts is the program of a built checkout of the other version.
+// What a sample costs in a hive of three nodes with two replicas, as CPU time of all processes, three NATS servers with three replicas
+// included: beside a lone server, and beside the hive of another version. Both scrape the same targets at the same time, because what else
+// the machine does changes such figures by a tenth. Large sizes only: BENCH=1. NATS_SERVERS=1 takes one server.
+// BESIDE=…/src/cli/promhive.ts is the program of a built checkout of the other version.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { cpuByThread, cpuOf } from '../support/cpu.ts'

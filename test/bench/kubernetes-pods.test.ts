@@ -1,4 +1,5 @@
-// What a large cluster costs beside Prometheus: CPU time and memory of finding 50,000 pods, and of following a stream of changes. Large size only: BENCH=1.
+// What a large cluster costs beside Prometheus: CPU time and memory of finding 50,000 pods, and of following a stream of changes.
+// Large size only: BENCH=1.
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'

@@ -1,4 +1,5 @@
-// What a hive's log costs beside that of one machine: CPU of the nodes and of the servers, for records as scrapes make them at the pace they come.
+// What a hive's log costs beside that of one machine: CPU of the nodes and of the servers,
+// for records as scrapes make them at the pace they come.
 // Small in every run; BENCH=1 for a minute and three servers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'

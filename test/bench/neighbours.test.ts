@@ -1,5 +1,6 @@
-// One heavy thing after the other, beside a target that is scraped every second and a health probe every 100 ms: neither may notice. Small in every run;
-// BENCH=1: half a million lines and a hundred thousand rules; times are only checked then. BENCH_WRAP='prlimit --…' starts the server through another command.
+// One heavy thing after the other, beside a target that is scraped every second and a health probe every 100 ms: neither may notice.
+// Small in every run; BENCH=1: half a million lines and a hundred thousand rules; times are only checked then.
+// BENCH_WRAP='prlimit --…' starts the server through another command.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Latency of PromQL over columns in memory: 10k series x 2 h at 15 s with BENCH=1, a fiftieth of that in every run. The digest of every answer
-// is compared, so that a faster answer is still the same answer.
+// Latency of PromQL over columns in memory: 10k series x 2 h at 15 s with BENCH=1, a fiftieth of that in every run.
+// The digest of every answer is compared, so that a faster answer is still the same answer.
 import { expect, it } from 'vitest'
 import { Budget, plan, runQuery } from '../../src/promql/engine.ts'
 import { parseExpr, allFeatures } from '../../src/promql/parse/parse.ts'

@@ -1,5 +1,6 @@
-// A whole server that scrapes 100 targets and sends every sample by remote write: CPU time a sample, beside other programs with Prometheus' flags, one
-// after the other: BENCH=1 BENCH_PEERS=/usr/bin/prometheus. Each runs with and without the sending, so that its cost can be told from the rest.
+// A whole server that scrapes 100 targets and sends every sample by remote write: CPU time a sample, beside other programs with Prometheus'
+// flags, one after the other: BENCH=1 BENCH_PEERS=/usr/bin/prometheus.
+// Each runs with and without the sending, so that its cost can be told from the rest.
 import { writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'

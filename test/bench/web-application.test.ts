@@ -1,5 +1,5 @@
-// What the web application costs a browser, against its budgets: bytes to the first page, and CPU time of the main thread for large answers, which
-// are always the same. With BENCH=1 beside the interface of the `prometheus` on the PATH.
+// What the web application costs a browser, against its budgets: bytes to the first page, and CPU time of the main thread for large
+// answers, which are always the same. With BENCH=1 beside the interface of the `prometheus` on the PATH.
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'

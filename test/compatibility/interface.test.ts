@@ -1,5 +1,6 @@
 // Nothing that a release has offered may disappear. released-interface.txt lists it, for all releases together.
-// `npm run release:record` adds what this checkout offers; RECORD=‹commit›,… adds what those commits offered. Lines are only ever removed by hand.
+// `npm run release:record` adds what this checkout offers; RECORD=‹commit›,… adds what those commits offered.
+// Lines are only ever removed by hand.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'

@@ -1,5 +1,5 @@
-// Recorded answers of APIs beside what Prometheus discovered from them. The folder has one for each mechanism with its cases (config.yml, routes.json,
-// expected.json), and `kubernetes` with the lists of an API server.
+// Recorded answers of APIs beside what Prometheus discovered from them. The folder has one for each mechanism with its cases (config.yml,
+// routes.json, expected.json), and `kubernetes` with the lists of an API server.
 //   DISCOVERY_ANSWERS=<folder> npx vitest run test/conformance/discovery.test.ts
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -1,4 +1,5 @@
-// Resources of prometheus-operator beside the configuration it made of them. The folder has one for each pair: input.yaml, expected.yml, rules/, left-out.json.
+// Resources of prometheus-operator beside the configuration it made of them.
+// The folder has one for each pair: input.yaml, expected.yml, rules/, left-out.json.
 //   KUBERNETES_MONITORS=<folder> npx vitest run test/conformance/kubernetes-monitors.test.ts
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

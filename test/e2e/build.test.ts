@@ -1,5 +1,5 @@
-// The built program as it is installed: what `npm pack` puts into the package, in the node_modules of an otherwise empty folder, and neither sources nor
-// other packages.
+// The built program as it is installed: what `npm pack` puts into the package, in the node_modules of an otherwise empty folder, and
+// neither sources nor other packages.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'

@@ -1,5 +1,5 @@
-// Access to the server, its Alertmanager and its Pushgateway from a real browser. All host names lead to loopback, and everything is plain HTTP, over which browsers
-// send no Sec-Fetch-Site.
+// Access to the server, its Alertmanager and its Pushgateway from a real browser. All host names lead to loopback, and everything is plain
+// HTTP, over which browsers send no Sec-Fetch-Site.
 import { execFileSync } from 'node:child_process'
 import { createServer, request, type RequestListener, type Server as HttpServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

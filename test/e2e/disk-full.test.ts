@@ -1,5 +1,6 @@
-// A disk that is full, for real: the data directory is a small tmpfs in a mount namespace of the server's own, which the test fills and empties again
-// through /proc. Skipped where the machine allows no such namespaces. What may go wrong inside is tested in test/sim/storage-full.test.ts.
+// A disk that is full, for real: the data directory is a small tmpfs in a mount namespace of the server's own, which the test fills and
+// empties again through /proc. Skipped where the machine allows no such namespaces. What may go wrong inside is tested in
+// test/sim/storage-full.test.ts.
 import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'

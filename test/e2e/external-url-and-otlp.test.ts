@@ -1,4 +1,5 @@
-// Behaviour of Prometheus and Pushgateway that needs their whole process: a bare path as the external URL, and statuses of OTLP with a real storage.
+// Behaviour of Prometheus and Pushgateway that needs their whole process: a bare path as the external URL,
+// and statuses of OTLP with a real storage.
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { cumulative, nanos, requestOf } from '../support/otlp.ts'
 import { freePort, Process, until } from '../support/processes.ts'

@@ -1,4 +1,5 @@
-// More nodes die than there are replicas of a shard, or a split leaves a node alone. Who is left answers with what there is and says what is missing, keeps alerts that fire, and sees new outages.
+// More nodes die than there are replicas of a shard, or a split leaves a node alone.
+// Who is left answers with what there is and says what is missing, keeps alerts that fire, and sees new outages.
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { afterAll, describe, expect, it } from 'vitest'

@@ -1,5 +1,5 @@
-// A hive on three nats-servers whose nodes join, drain, die and come back, and whose servers fail, while 500 targets are scraped and samples are written. A
-// lone node gets the same: every answer must be equal to its. LONG=1; hive.test.ts is the small one.
+// A hive on three nats-servers whose nodes join, drain, die and come back, and whose servers fail, while 500 targets are scraped and
+// samples are written. A lone node gets the same: every answer must be equal to its. LONG=1; hive.test.ts is the small one.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { cpuOf } from '../support/cpu.ts'

@@ -1,5 +1,5 @@
-// Three nodes under writes go to another, empty nats-server, one after the other, as docs/hive.md has it. Afterwards every node answers with everything that was
-// acknowledged, before, on the way and behind.
+// Three nodes under writes go to another, empty nats-server, one after the other, as docs/hive.md has it.
+// Afterwards every node answers with everything that was acknowledged, before, on the way and behind.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'

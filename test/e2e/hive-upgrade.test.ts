@@ -1,5 +1,5 @@
-// A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a pager is called. Nodes take their data
-// directories along, and both versions work together meanwhile. LONG=1, in a checkout that has the release's commit.
+// A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a pager is called.
+// Nodes take their data directories along, and both versions work together meanwhile. LONG=1, in a checkout that has the release's commit.
 import { afterAll, expect, it } from 'vitest'
 import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'

@@ -1,5 +1,5 @@
-// Three nodes on a real nats-server under load: they join one after the other, the server is down, one node is killed with -9 and comes back, one drains. Every sample that was
-// acknowledged is answered by every node afterwards.
+// Three nodes on a real nats-server under load: they join one after the other, the server is down, one node is killed with -9 and comes
+// back, one drains. Every sample that was acknowledged is answered by every node afterwards.
 import { readdirSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'

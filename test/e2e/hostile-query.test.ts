@@ -1,5 +1,5 @@
-// What queries may not do to a server: go on when nobody wants their answer any more, keep others waiting, cost scrapes their slots, take more memory than
-// they are given. With BENCH=1 the bounds are those that hold on an idle machine, and everything runs longer.
+// What queries may not do to a server: go on when nobody wants their answer any more, keep others waiting, cost scrapes their slots, take
+// more memory than they are given. With BENCH=1 the bounds are those that hold on an idle machine, and everything runs longer.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, expect, it } from 'vitest'
 import { Exporter } from '../support/exporter.ts'

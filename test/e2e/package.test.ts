@@ -1,6 +1,6 @@
-// The package as other programs get it. Every run builds the libraries and compiles and runs a program against them (build.test.ts does so with the built
-// program, without any other package). LONG=1 packs the whole and installs it in empty folders: from a file by npm and pnpm, and from a git address by npm, on each
-// Node that Promhive runs on.
+// The package as other programs get it. Every run builds the libraries and compiles and runs a program against them (build.test.ts does so
+// with the built program, without any other package). LONG=1 packs the whole and installs it in empty folders: from a file by npm and pnpm,
+// and from a git address by npm, on each Node that Promhive runs on.
 import { execFile } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

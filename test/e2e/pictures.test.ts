@@ -1,5 +1,5 @@
-// The pictures of docs/web.md, taken of a small shop with its troubles. Only with UPDATE=1: what the pages do is tested elsewhere. That of a dashboard
-// is taken by dashboards.test.ts.
+// The pictures of docs/web.md, taken of a small shop with its troubles. Only with UPDATE=1: what the pages do is tested elsewhere.
+// That of a dashboard is taken by dashboards.test.ts.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright-core'

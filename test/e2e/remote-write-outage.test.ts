@@ -1,4 +1,5 @@
-// A receiver of remote writes that is away for ten minutes and then answers badly, while the sender is killed once: LONG=1, some twenty minutes.
+// A receiver of remote writes that is away for ten minutes and then answers badly, while the sender is killed once: LONG=1,
+// some twenty minutes.
 // What the simulation shows in virtual time (test/sim/remote-write.test.ts) is measured here: memory, scrapes and queries of a real server.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { readFileSync } from 'node:fs'

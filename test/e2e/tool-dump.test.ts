@@ -82,7 +82,9 @@ function listing(path: string): string[] {
   })
 }
 
-/** Six hours of floats and histograms, of which some have become blocks, and some came late; some are deleted. Answers before the last end. */
+/**
+ * Six hours of floats and histograms, of which some have become blocks, and some came late; some are deleted. Answers before the last end.
+ */
 async function filled(home: ServerHome, ending: 'SIGKILL' | 'SIGTERM'): Promise<string[]> {
   const first = await home.start()
   const stepMs = 60_000

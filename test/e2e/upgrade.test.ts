@@ -1,5 +1,5 @@
-// Data directories of every release open with equal query results, also after an older release has refused to start on them. Runs the real programs of the
-// releases: LONG=1, in a checkout that has their commits.
+// Data directories of every release open with equal query results, also after an older release has refused to start on them.
+// Runs the real programs of the releases: LONG=1, in a checkout that has their commits.
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
@@ -200,7 +200,8 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     await refuse('494b5ae', directory)
     const before = copyOf(directory)
     expect((await run(launchers['80019cb'], directory, more, signal)).samples).toBeLessThan(results.samples)
-    // Whether a shard has written the two snapshots after which it removes the old full chunks depends on timing. The next test is about that loss.
+    // Whether a shard has written the two snapshots after which it removes the old full chunks depends on timing.
+    // The next test is about that loss.
     for (const file of chunkFilesOf(before)) cpSync(join(before, file), join(directory, file), { force: false })
     expect(await run(program, directory, resultsOf)).toEqual(results)
     expect(await run(program, directory, resultsOf)).toEqual(results)

@@ -1,4 +1,5 @@
-// Hostile targets: expositions with bytes changed, cut out, doubled or put in. Either they are read or refused with a place; nothing else happens.
+// Hostile targets: expositions with bytes changed, cut out, doubled or put in.
+// Either they are read or refused with a place; nothing else happens.
 import { expect, it } from 'vitest'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
 import { PromhiveError } from '../../src/base/errors.ts'

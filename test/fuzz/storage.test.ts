@@ -1,4 +1,5 @@
-// Bytes on a disk: chunks, the index of a block, write-ahead logs. Checksums are made to fit again after the damage, so that it reaches what reads them.
+// Bytes on a disk: chunks, the index of a block, write-ahead logs.
+// Checksums are made to fit again after the damage, so that it reaches what reads them.
 import { expect } from 'vitest'
 import { openEmbeddedLog } from '../../cluster/embedded/log.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'

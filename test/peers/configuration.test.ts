@@ -1,4 +1,5 @@
-// Configurations that a real promtool takes or refuses, and what is said of them here. PROMTOOL names the program; it must be that of Prometheus 3.16 or later.
+// Configurations that a real promtool takes or refuses, and what is said of them here.
+// PROMTOOL names the program; it must be that of Prometheus 3.16 or later.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'

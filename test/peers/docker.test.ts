@@ -1,4 +1,5 @@
-// Containers, and services of a swarm, of a real engine are found with their labels; they come and go. LONG=1: the engine makes networks of its own.
+// Containers, and services of a swarm, of a real engine are found with their labels; they come and go.
+// LONG=1: the engine makes networks of its own.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { DockerEngine, missingDocker, programs } from '../support/discovery/docker-engine.ts'
 import { until } from '../support/processes.ts'

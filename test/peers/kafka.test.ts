@@ -1,4 +1,5 @@
-// An Alertmanager writes its events to a real broker. KAFKA_BROKER is the `host:port` of one without TLS, on which topics may be created and deleted.
+// An Alertmanager writes its events to a real broker.
+// KAFKA_BROKER is the `host:port` of one without TLS, on which topics may be created and deleted.
 import { writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { expect, it } from 'vitest'

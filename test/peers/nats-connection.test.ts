@@ -213,7 +213,8 @@ describe.skipIf(natsMissing !== '')(
       }
     })
 
-    // a handshake that takes the server more than its timeout, two seconds by default, ends without a message: no other test of this file may delay it
+    // a handshake that takes the server more than its timeout, two seconds by default, ends without a message:
+    // no other test of this file may delay it
     it('TLS with certificates of both sides', { concurrent: false }, () => {
       const server = { cert: file('server.pem', serverCertificate), key: file('server.key', serverKey), ca: file('ca.pem', caCertificate) }
       const client = { cert: file('client.pem', clientCertificate), key: file('client.key', clientKey) }

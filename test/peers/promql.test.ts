@@ -1,5 +1,6 @@
-// Random queries over random series, native histograms among them, answered by Promhive and by a real Prometheus 3 over HTTP. Prometheus 2 has other
-// range selectors (closed at their start), so that its answers are no measure. PROMETHEUS names the program; BENCH=1 asks 20,000 queries.
+// Random queries over random series, native histograms among them, answered by Promhive and by a real Prometheus 3 over HTTP.
+// Prometheus 2 has other range selectors (closed at their start), so that its answers are no measure.
+// PROMETHEUS names the program; BENCH=1 asks 20,000 queries.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'

@@ -1,4 +1,5 @@
-// Our Pushgateway beside Debian's: the same pushes get the same answers and give the same exposition, and each goes on with the other's file.
+// Our Pushgateway beside Debian's: the same pushes get the same answers and give the same exposition,
+// and each goes on with the other's file.
 import { afterAll, describe, expect, it } from 'vitest'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'

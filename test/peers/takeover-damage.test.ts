@@ -1,5 +1,5 @@
-// The head of a real Prometheus that was killed, one of its files damaged, taken over: nothing comes that was never written, the file is named, and what a
-// Prometheus keeps of such a directory is there.
+// The head of a real Prometheus that was killed, one of its files damaged, taken over: nothing comes that was never written, the file is
+// named, and what a Prometheus keeps of such a directory is there.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -111,7 +111,8 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
     const server = (await prometheus(home.dataDirectory))!
     for (let from = startMs; from < endMs; from += windowMs / 2) {
       const times = Array.from({ length: windowMs / 2 / stepMs }, (_, i) => from + i * stepMs)
-      // before the others, which may cut a block: that takes late ones from their log to a block of their own, newer than the others' blocks
+      // before the others, which may cut a block: that takes late ones from their log to a block of their own,
+      // newer than the others' blocks
       const late = Array.from({ length: 8 }, (_, i) => from - (i + 1) * stepMs + 5_000)
       if (from > endMs - 2 * windowMs) await write(server, 'a', late)
       for (const name of names) await write(server, name, times)

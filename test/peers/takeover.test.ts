@@ -1,5 +1,6 @@
-// All a Prometheus may have in its directory when it is killed: blocks, tombstones, series that came and went, a log, full head chunks, late samples in
-// the log of late ones and in blocks of their own, native histograms, exemplars. It is answered the same here, and again by a Prometheus on a snapshot.
+// All a Prometheus may have in its directory when it is killed: blocks, tombstones, series that came and went, a log, full head chunks,
+// late samples in the log of late ones and in blocks of their own, native histograms, exemplars.
+// It is answered the same here, and again by a Prometheus on a snapshot.
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -66,7 +67,10 @@ describe.skipIf(missing !== '')(`the directory of a Prometheus that was killed${
     expect([response.status, text]).toEqual([204, ''])
   }
 
-  /** Everything there is, a line a series. Old versions mix up the buckets of raw histograms, and interpolate in another way: they are asked for less. */
+  /**
+   * Everything there is, a line a series. Old versions mix up the buckets of raw histograms, and interpolate in another way:
+   * they are asked for less.
+   */
   async function everything(server: Server): Promise<string[]> {
     const time = String((end + hour) / 1000)
     const selector = modern ? '{__name__=~".+"}' : '{__name__=~"float|gone"}'

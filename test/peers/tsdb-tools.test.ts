@@ -1,4 +1,5 @@
-// The tsdb tools beside promtool's, over the same files. PROMTOOL names the program; without it, the one in PATH. Skipped where there is none.
+// The tsdb tools beside promtool's, over the same files. PROMTOOL names the program; without it, the one in PATH.
+// Skipped where there is none.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
-// A node ends its scrapes and rules first. The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends heartbeats until then.
+// A node ends its scrapes and rules first.
+// The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends heartbeats until then.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'

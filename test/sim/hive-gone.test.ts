@@ -1,5 +1,5 @@
-// All nodes that have a replica of a shard lose power before they have taken a snapshot, and the NATS servers lose what they stored. What had come for the replicas
-// is on the disks of the nodes; where that is lost as well, it is gone for good, and is told.
+// All nodes that have a replica of a shard lose power before they have taken a snapshot, and the NATS servers lose what they stored.
+// What had come for the replicas is on the disks of the nodes; where that is lost as well, it is gone for good, and is told.
 import { expect, it } from 'vitest'
 import { goneStatus } from '../../actors/hive/data-loss-logger.ts'
 import { writeEveryMs } from '../../actors/hive/received-records.ts'

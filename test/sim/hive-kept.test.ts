@@ -1,4 +1,5 @@
-// A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says so until then. The work of a dead node goes on.
+// A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says so until then.
+// The work of a dead node goes on.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'

@@ -1,4 +1,5 @@
-// Two of three nodes never come back, and some shards had no other replica. The node that is left goes on, and is whole once somebody says that they are lost.
+// Two of three nodes never come back, and some shards had no other replica.
+// The node that is left goes on, and is whole once somebody says that they are lost.
 import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'

@@ -1,4 +1,5 @@
-// Nodes go to other, empty NATS servers one after the other. What the last one wrote meanwhile is in no in-sync replica when the new logs begin.
+// Nodes go to other, empty NATS servers one after the other.
+// What the last one wrote meanwhile is in no in-sync replica when the new logs begin.
 import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'

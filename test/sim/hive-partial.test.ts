@@ -1,4 +1,5 @@
-// While all nodes with an in-sync replica of a shard are down, another node makes a partial replica from the log. It never passes for an in-sync one.
+// While all nodes with an in-sync replica of a shard are down, another node makes a partial replica from the log.
+// It never passes for an in-sync one.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'

@@ -1,4 +1,5 @@
-// Whole hives by seed: nodes join, crash, are partitioned and come back while hosts are scraped, rules evaluated and people told. `promhive sim` runs them too.
+// Whole hives by seed: nodes join, crash, are partitioned and come back while hosts are scraped, rules evaluated and people told.
+// `promhive sim` runs them too.
 // RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand, and it looks for every planted mistake.
 import { expect, it } from 'vitest'
 import { laterKinds } from '../../src/server/simulation/faults.ts'

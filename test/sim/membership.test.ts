@@ -1,5 +1,5 @@
-// Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is partitioned or drained, the table becomes even again, every shard
-// keeps an in-sync replica, and every slot of work is exactly one node's in the end.
+// Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is partitioned or drained, the table becomes even
+// again, every shard keeps an in-sync replica, and every slot of work is exactly one node's in the end.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { silentLogger } from '../../src/base/logger.ts'

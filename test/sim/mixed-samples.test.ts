@@ -1,4 +1,5 @@
-// Series whose samples change between floats, native histograms and staleness markers: however they are divided into appends, all of them are there.
+// Series whose samples change between floats, native histograms and staleness markers: however they are divided into appends,
+// all of them are there.
 import { describe, expect, it } from 'vitest'
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'

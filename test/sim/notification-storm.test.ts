@@ -1,4 +1,5 @@
-// Hundreds of groups at a time for receivers that are slow or have a limit: everybody hears of everything once, and nobody waits for somebody else.
+// Hundreds of groups at a time for receivers that are slow or have a limit: everybody hears of everything once,
+// and nobody waits for somebody else.
 import { expect, it } from 'vitest'
 import { AlertmanagerCluster } from '../support/alertmanager/cluster.ts'
 

@@ -1,4 +1,5 @@
-// --enable-feature=query-cost over a real storage: what a query is expected to read and does read, and limits of both, with one worker and with several.
+// --enable-feature=query-cost over a real storage: what a query is expected to read and does read, and limits of both,
+// with one worker and with several.
 import { expect, it } from 'vitest'
 import { QueryService, type QueryInput } from '../../actors/query/query-service.ts'
 import { Cancel } from '../../src/base/cancel.ts'

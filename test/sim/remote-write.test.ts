@@ -1,5 +1,5 @@
-// Remote write from a storage on a simulated disk to a receiver on a simulated network, in virtual time: whatever the receiver does and wherever the
-// program ends, every sample comes, in order, and none twice where it was answered.
+// Remote write from a storage on a simulated disk to a receiver on a simulated network, in virtual time: whatever the receiver does and
+// wherever the program ends, every sample comes, in order, and none twice where it was answered.
 import { describe, expect, it } from 'vitest'
 import { RemoteWrite } from '../../actors/remote-write/manager.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'

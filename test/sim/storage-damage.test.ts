@@ -1,4 +1,5 @@
-// Files of the storage that bad sectors or people have changed: never a wrong answer; what is damaged is named and set aside, the rest is served.
+// Files of the storage that bad sectors or people have changed: never a wrong answer; what is damaged is named and set aside,
+// the rest is served.
 import { describe, expect, it } from 'vitest'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
@@ -32,7 +33,10 @@ async function filled(rng: Rng, ending: Ending, deletes = false): Promise<{ worl
 }
 
 type Kind = Readonly<{ kind: string; path: RegExp; ending: Ending; mayLose: boolean }>
-/** Kinds of files: path, and whether a sample may be missing when one is damaged. Of snapshots there are two, and the log behind the older one. */
+/**
+ * Kinds of files: path, and whether a sample may be missing when one is damaged.
+ * Of snapshots there are two, and the log behind the older one.
+ */
 const kinds: readonly Kind[] = [
   { kind: 'snapshots', path: /snapshot-/, ending: 'closed', mayLose: false },
   { kind: 'snapshots after a crash', path: /snapshot-/, ending: 'crashed', mayLose: false },

@@ -1,4 +1,5 @@
-// A disk that fills up and gets room again: nothing acknowledged is lost, what is refused is refused as "no space", and everything goes on by itself.
+// A disk that fills up and gets room again: nothing acknowledged is lost, what is refused is refused as "no space",
+// and everything goes on by itself.
 import { expect, it } from 'vitest'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { seededRng } from '../../src/base/rng.ts'

@@ -1,5 +1,5 @@
-// A Prometheus' log, checkpoint, late log and head chunks that bad sectors or people have changed, when the directory is taken over: what is damaged is
-// named, no sample comes that was never written, and what stands before the damage is there.
+// A Prometheus' log, checkpoint, late log and head chunks that bad sectors or people have changed, when the directory is taken over: what
+// is damaged is named, no sample comes that was never written, and what stands before the damage is there.
 import { expect, it, describe } from 'vitest'
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import { seededRng, type Rng } from '../../src/base/rng.ts'

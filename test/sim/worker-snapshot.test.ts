@@ -1,5 +1,5 @@
-// Snapshots that are written in steps while records go on being applied, in a storage worker that stops at any operation of its disk: with what its
-// snapshots hold and the log behind them it is the same as one that never stopped.
+// Snapshots that are written in steps while records go on being applied, in a storage worker that stops at any operation of its disk: with
+// what its snapshots hold and the log behind them it is the same as one that never stopped.
 import { expect, it } from 'vitest'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'

@@ -1,4 +1,5 @@
-// One metrics library under load, in a process of its own: `node --expose-gc client-load.ts <library> <series>` prints what it costs as JSON.
+// One metrics library under load, in a process of its own:
+// `node --expose-gc client-load.ts <library> <series>` prints what it costs as JSON.
 // Each figure is the best of several rounds, in CPU time, because other programs run beside it.
 import client from 'prom-client'
 import { Registry } from '../../src/library/client.ts'

@@ -1,4 +1,5 @@
-// Inputs drawn from seeds. Each round has a seed of its own, so a failure is repeated by its number alone: SEED=‹number› npx vitest run test/fuzz.
+// Inputs drawn from seeds. Each round has a seed of its own, so a failure is repeated by its number alone:
+// SEED=‹number› npx vitest run test/fuzz.
 import { it } from 'vitest'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { seededRng, type Rng } from '../../src/base/rng.ts'

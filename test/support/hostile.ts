@@ -9,7 +9,10 @@ export const hostileSeries = 1000
 const samplesEach = 720
 const everyMs = 5_000
 
-/** An hour of a metric `m` with 1000 series, written by remote write. Ends before now. @returns the times of the first and last sample, ms. */
+/**
+ * An hour of a metric `m` with 1000 series, written by remote write. Ends before now.
+ * @returns the times of the first and last sample, ms.
+ */
 export async function writeHour(server: Server, nowMs: number): Promise<{ startMs: number; endMs: number }> {
   const endMs = Math.floor(nowMs / everyMs) * everyMs - 60_000
   const startMs = endMs - (samplesEach - 1) * everyMs

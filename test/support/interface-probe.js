@@ -1,5 +1,5 @@
-// Loaded by `node --import` before a Promhive of any release: prints its flags and routes as lines `interface: …` when it defines them. The programs have
-// no such output of their own, so a call is inserted into the functions that receive the tables.
+// Loaded by `node --import` before a Promhive of any release: prints its flags and routes as lines `interface: …` when it defines them.
+// The programs have no such output of their own, so a call is inserted into the functions that receive the tables.
 import { writeSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { Command } from 'commander'

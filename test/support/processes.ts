@@ -81,8 +81,8 @@ const portsOfWorker = 300
 const lowestPort = 10_100 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % 6) * portsOfWorker
 
 /**
- * A port for a program that is yet to start. The system's own choice for port 0 would not do: until the program listens, any client or any other test may
- * get the same port.
+ * A port for a program that is yet to start. The system's own choice for port 0 would not do: until the program listens, any client or any
+ * other test may get the same port.
  */
 export function freePort(): Promise<number> {
   return freePortBetween(lowestPort, lowestPort + portsOfWorker)

@@ -1,4 +1,5 @@
-// What users of a Promhive can depend on, one item a line: commands, flags, routes, metric names, exports and npm scripts. Works on the sources of any release.
+// What users of a Promhive can depend on, one item a line: commands, flags, routes, metric names, exports and npm scripts.
+// Works on the sources of any release.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { exportedNames } from './exported-names.ts'

@@ -8,7 +8,8 @@ import { root } from './server.ts'
 export const releases = ['cd85ae3', '494b5ae', '80019cb']
 
 /**
- * The launcher of a release: of a built checkout in $RELEASES/‹commit›, or else of its sources, which are unpacked below `directory` and run as they are.
+ * The launcher of a release: of a built checkout in $RELEASES/‹commit›, or else of its sources,
+ * which are unpacked below `directory` and run as they are.
  * @returns '' if this checkout does not have the commit.
  */
 export function launcherOf(commit: string, directory: string): string {

@@ -27,7 +27,10 @@ export type Past = {
   exemplarsFromMs: number
 }
 
-/** What Prometheus 2 lacks or calculates differently: the first step of subqueries, extrapolation, `predict_linear` with `@`, the name after `atan2`. */
+/**
+ * What Prometheus 2 lacks or calculates differently: the first step of subqueries, extrapolation, `predict_linear` with `@`,
+ * the name after `atan2`.
+ */
 const changedIn3 = /:\w*\]|\b(rate|increase|first_over_time|mad_over_time|predict_linear)\(|fill|atan2/
 /** Up to 3.14, the two fill values are swapped with `group_right`. */
 const wrongIn3 = /group_right \([^)]*\) fill_/

@@ -1,4 +1,5 @@
-// The real Prometheus of the twin test. It is never restarted and keeps all samples in its head, so that its answers depend on the samples alone.
+// The real Prometheus of the twin test. It is never restarted and keeps all samples in its head,
+// so that its answers depend on the samples alone.
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

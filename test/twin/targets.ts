@@ -1,4 +1,5 @@
-// The targets that the twin test scrapes, and the rules over them. Servers scrape at different times, so values change only between generations.
+// The targets that the twin test scrapes, and the rules over them.
+// Servers scrape at different times, so values change only between generations.
 import { Exporter } from '../support/exporter.ts'
 
 export const targetCount = 6

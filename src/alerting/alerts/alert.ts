@@ -88,8 +88,8 @@ function compareMoments(a: Moment, b: Moment): number {
 }
 
 /**
- * Merges an update of an alert with the known version. If their times overlap, both describe the same incident, reported by two senders or repeatedly. Then the earliest start
- * is kept, and the latest end unless that was only a timeout.
+ * Merges an update of an alert with the known version. If their times overlap, both describe the same incident, reported by two senders or
+ * repeatedly. Then the earliest start is kept, and the latest end unless that was only a timeout.
  * @see alertmanager provider/mem Put, alert.Merge
  */
 export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {

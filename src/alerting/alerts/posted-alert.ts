@@ -1,4 +1,5 @@
-// An alert as a sender posts it: missing fields are filled in, and the alert is checked. Source: alertmanager api/v2/api.go postAlertsHandler, alert/alert.go Validate.
+// An alert as a sender posts it: missing fields are filled in, and the alert is checked.
+// Source: alertmanager api/v2/api.go postAlertsHandler, alert/alert.go Validate.
 import { quote, type Labels } from '../../model/labels.ts'
 import { isZeroMoment, momentOf, type Moment } from '../../model/moment.ts'
 import { isLabelName, type MatcherMode } from '../matching/matchers.ts'
@@ -14,7 +15,10 @@ export type PostedAlert = Readonly<{
   generatorUrl: string
 }>
 
-/** An alert without a start begins at its end, or now if it has no end either. An alert without an end lasts until `resolve_timeout` has passed without an update. */
+/**
+ * An alert without a start begins at its end, or now if it has no end either. An alert without an end lasts until `resolve_timeout` has
+ * passed without an update.
+ */
 export function completeAlert(
   { labels, annotations, startsAt, endsAt, generatorUrl }: PostedAlert,
   options: Readonly<{ nowMs: number; resolveTimeoutMs: number; identityOf: (labels: Labels) => AlertIdentity }>,

@@ -1,5 +1,5 @@
-// What the event recorder writes of each event: the JSON of Alertmanager's events/v2/events.proto, as protobuf's own encoder writes it. Integers of 64 bits are strings, and
-// empty fields are left out.
+// What the event recorder writes of each event: the JSON of Alertmanager's events/v2/events.proto, as protobuf's own encoder writes it.
+// Integers of 64 bits are strings, and empty fields are left out.
 import { labelsToObject, type Labels } from '../../model/labels.ts'
 import { printMoment, momentOf, type Moment } from '../../model/moment.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'

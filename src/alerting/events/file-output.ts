@@ -1,4 +1,5 @@
-// Events as lines of a file. While events arrive, the file is reopened once a second, so that a new file replaces one that logrotate has moved away.
+// Events as lines of a file. While events arrive, the file is reopened once a second,
+// so that a new file replaces one that logrotate has moved away.
 import type { Clock } from '../../ports/clock.ts'
 import type { LineFile, LinesLost, OpenLineFile } from '../../ports/line-file.ts'
 import { messageOf } from '../../base/errors.ts'

@@ -1,4 +1,5 @@
-// Silences that report each creation and change to the event recorder. Changes by peers are not recorded here, because each peer records its own.
+// Silences that report each creation and change to the event recorder.
+// Changes by peers are not recorded here, because each peer records its own.
 import type { Silences } from '../shared-state.ts'
 import { silenceCreated, silenceUpdated } from './event-data.ts'
 import type { EventRecorder } from './recorder.ts'

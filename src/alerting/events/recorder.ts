@@ -1,5 +1,5 @@
-// The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka. Alerting never waits for an output: one that cannot
-// keep up loses events, which are counted. Source: alertmanager eventrecorder/recorder.go.
+// The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka. Alerting never
+// waits for an output: one that cannot keep up loses events, which are counted. Source: alertmanager eventrecorder/recorder.go.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -55,7 +55,10 @@ export class EventRecorder {
     this.#retried = metrics.counter('promhive_alertmanager_event_kafka_retries_total', 'Failed attempts to send events to Kafka that are retried.', ['output', 'error_type']) // prettier-ignore
   }
 
-  /** Opens the outputs of a new configuration. If one of them cannot be opened, all old outputs stay, so that no event reaches only some of the outputs. */
+  /**
+   * Opens the outputs of a new configuration.
+   * If one of them cannot be opened, all old outputs stay, so that no event reaches only some of the outputs.
+   */
   apply(options: EventOutputOptions): void {
     if (JSON.stringify(options) === JSON.stringify(this.#options)) return
     const opened: EventOutput[] = []

@@ -1,4 +1,5 @@
-// Alertmanager's first syntax of matchers: `{foo = "bar", dings != "bums", }`. Names are of the legacy alphabet; values may stand without quotes.
+// Alertmanager's first syntax of matchers: `{foo = "bar", dings != "bums", }`.
+// Names are of the legacy alphabet; values may stand without quotes.
 // Source: alertmanager pkg/labels/parse.go.
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
 

@@ -1,5 +1,5 @@
-// Matchers as an Alertmanager reads them: in configuration, filters and silences. There are two syntaxes. If a text has a different meaning in each, the older syntax wins, so
-// that no route changes silently. Source: alertmanager matcher/compat.
+// Matchers as an Alertmanager reads them: in configuration, filters and silences. There are two syntaxes.
+// If a text has a different meaning in each, the older syntax wins, so that no route changes silently. Source: alertmanager matcher/compat.
 import { messageOf } from '../../base/errors.ts'
 import { compareText, isLegacyLabelName, isUtf8Name, labelValue, quote, type Labels } from '../../model/labels.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'

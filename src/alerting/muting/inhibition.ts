@@ -1,4 +1,5 @@
-// Inhibition: alerts that mute other alerts. Source alerts are indexed by the values of a rule's `equal` labels, so that a look-up costs the same however many there are.
+// Inhibition: alerts that mute other alerts. Source alerts are indexed by the values of a rule's `equal` labels, so that a look-up costs
+// the same however many there are.
 // Source: alertmanager inhibit/inhibit.go.
 import { labelValue, type Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
@@ -28,7 +29,10 @@ class InhibitRule {
     if (known === undefined) this.#sources.set(values, new Map([[key, alert]]))
     else known.set(key, alert)
   }
-  /** The source that inhibits an alert with these labels. If an alert matches both sides of the rule, other alerts that match both sides do not inhibit it. */
+  /**
+   * The source that inhibits an alert with these labels.
+   * If an alert matches both sides of the rule, other alerts that match both sides do not inhibit it.
+   */
   sourceFor(labels: Labels, nowMs: number): Alert | null {
     const sources = this.#sources.get(this.#valuesOf(labels))
     if (sources === undefined) return null
@@ -53,7 +57,10 @@ class InhibitRule {
 /** Why an alert is inhibited: the source alert and the rule. */
 export type Inhibition = Readonly<{ source: AlertIdentity; rule: InhibitRuleOptions }>
 
-/** The rules in which an alert is a source, and those in which it is a target. They can be cached, because the labels of an alert never change. */
+/**
+ * The rules in which an alert is a source, and those in which it is a target.
+ * They can be cached, because the labels of an alert never change.
+ */
 type Parts = Readonly<{ source: readonly InhibitRule[]; target: readonly InhibitRule[] }>
 
 export class Inhibitor {

@@ -1,5 +1,5 @@
-// Finds the time when a muted route is no longer muted by its time intervals. Intervals begin and end at full minutes of a time zone, so each minute is tried in turn, only
-// once for all groups of a route.
+// Finds the time when a muted route is no longer muted by its time intervals. Intervals begin and end at full minutes of a time zone, so
+// each minute is tried in turn, only once for all groups of a route.
 import type { Route } from '../routing/route.ts'
 
 const minuteMs = 60_000

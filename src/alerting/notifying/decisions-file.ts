@@ -1,5 +1,5 @@
-// Saves the decisions about alerts in a JSON file, at regular intervals and at shutdown, so that they survive restarts. They only explain notifications: a crash may lose the
-// last minutes, and an unreadable file is ignored.
+// Saves the decisions about alerts in a JSON file, at regular intervals and at shutdown, so that they survive restarts.
+// They only explain notifications: a crash may lose the last minutes, and an unreadable file is ignored.
 //
 //   {"alerts": [["alertname", "Down", …], …], "groups": [["{}:{…}", [{"kind": "sent", …, "alerts": [0, …]}, …]], …]}
 import { utf8Bytes } from '../../base/bytes.ts'

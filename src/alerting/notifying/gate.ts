@@ -6,7 +6,10 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 
 /** Notifications sent at a time, so that a thousand groups that are due together do not open a thousand connections. */
 const insideMax = 64
-/** After waiting this long for a slow receiver, a notification is sent in addition to the others. Otherwise later peers would assume that this one has failed, and notify too. */
+/**
+ * After waiting this long for a slow receiver, a notification is sent in addition to the others.
+ * Otherwise later peers would assume that this one has failed, and notify too.
+ */
 const patienceMs = 250
 const insideMaxSlow = 1_024
 /** Longest pause that a receiver can ask for, because people wait for its notifications. */

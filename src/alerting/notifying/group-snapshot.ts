@@ -16,7 +16,10 @@ export type Muting = Readonly<{ inhibitor: Inhibitor; intervals: TimeIntervals; 
 
 export type GroupSnapshot = Readonly<{
   atMs: number
-  /** Alerts to notify of, in their order. Whether one is resolved is decided only here, so that it does not change while notifications are sent. */
+  /**
+   * Alerts to notify of, in their order. Whether one is resolved is decided only here,
+   * so that it does not change while notifications are sent.
+   */
   notifiable: readonly Alert[]
   /** Resolved alerts of the whole group. */
   resolved: readonly Alert[]
@@ -64,7 +67,10 @@ export function snapshotOf(group: AlertGroup, { inhibitor, intervals, silences }
   }
 }
 
-/** The intervals that mute a route at a time: all its active intervals if the time is in none of them, else the mute intervals that contain the time. */
+/**
+ * The intervals that mute a route at a time: all its active intervals if the time is in none of them,
+ * else the mute intervals that contain the time.
+ */
 export function timeMute(
   { activeTimeIntervals, muteTimeIntervals }: Pick<Route, 'activeTimeIntervals' | 'muteTimeIntervals'>,
   intervals: TimeIntervals,

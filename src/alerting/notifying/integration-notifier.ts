@@ -1,4 +1,5 @@
-// Notifies one integration of a group. Before each attempt, the alerts are compared with the notification log again, because another peer may have sent the notification.
+// Notifies one integration of a group. Before each attempt, the alerts are compared with the notification log again, because another peer
+// may have sent the notification.
 //
 //   news? ─▶ gate of the receiver ─▶ send ─▶ notification log
 //     ▲                               │ failed, and it may pass
@@ -19,7 +20,10 @@ import { logKeepMs, repeatMs } from './reason.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
-/** No attempt begins with less time left than this. If a receiver accepted an alert but its answer came too late, it would never get the alert's end. */
+/**
+ * No attempt begins with less time left than this.
+ * If a receiver accepted an alert but its answer came too late, it would never get the alert's end.
+ */
 const attemptMsMin = 1_000
 /** After waiting this long for a receiver, the group is checked again before the notification is sent. */
 const staleMs = 1_000

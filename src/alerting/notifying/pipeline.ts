@@ -2,8 +2,8 @@
 //
 //   settled? ─▶ look at the alerts ─▶ wait for this peer's turn ─▶ look again ─▶ each integration: news? ─▶ send, and again ─▶ notification log
 //
-// The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for the next flush, at which the first peer
-// notifies first again. So a receiver is notified only if both snapshots have news for it.
+// The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for
+// the next flush, at which the first peer notifies first again. So a receiver is notified only if both snapshots have news for it.
 import { messageOf } from '../../base/errors.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../events/event-data.ts'
@@ -47,7 +47,10 @@ export class Pipeline {
     this.#ending.cut()
   }
 
-  /** When receivers were last notified of firing alerts of the group; null if the notification log has no entry, or the group was resolved since. */
+  /**
+   * When receivers were last notified of firing alerts of the group; null if the notification log has no entry,
+   * or the group was resolved since.
+   */
   lastNotifiedMs(group: AlertGroup): number | null {
     let last: number | null = null
     for (const receiver of this.#receiversOf(group)) {
@@ -57,7 +60,10 @@ export class Pipeline {
     return last
   }
 
-  /** How long time intervals will still mute a group that was muted at its last flush; null: longer than `withinMs`, or the group is not muted. */
+  /**
+   * How long time intervals will still mute a group that was muted at its last flush; null: longer than `withinMs`,
+   * or the group is not muted.
+   */
   untilUnmutedMs(group: AlertGroup, withinMs: number): number | null {
     if (group.mutedBy.length === 0) return null
     const nowMs = this.#deps.clock.nowMs()
@@ -65,7 +71,9 @@ export class Pipeline {
     return endMs === null ? null : endMs - nowMs
   }
 
-  /** Notifies each receiver if there is news for it. Never rejects. Resolved alerts leave the group once all receivers have been notified. */
+  /**
+   * Notifies each receiver if there is news for it. Never rejects. Resolved alerts leave the group once all receivers have been notified.
+   */
   async flush(group: AlertGroup): Promise<void> {
     try {
       await this.#flush(group)
@@ -106,8 +114,9 @@ export class Pipeline {
   }
 
   /**
-   * Alerts that leave the group must not stay in the notification log as firing, or there would be no notification when they fire again before `repeat_interval` is over. The
-   * log still has them as firing if their end was not sent, because they were muted or because of `send_resolved`.
+   * Alerts that leave the group must not stay in the notification log as firing, or there would be no notification when they fire again
+   * before `repeat_interval` is over. The log still has them as firing if their end was not sent,
+   * because they were muted or because of `send_resolved`.
    */
   async #forget(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
     const { log } = this.#deps

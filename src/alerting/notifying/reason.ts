@@ -1,10 +1,13 @@
-// Decides whether a receiver must be notified of a group, by comparing the group's alerts with the receiver's last entry in the notification log.
+// Decides whether a receiver must be notified of a group,
+// by comparing the group's alerts with the receiver's last entry in the notification log.
 // Source: alertmanager notify/dedup_stage.go.
 import type { NotificationReason } from '../notification.ts'
 
 type Intervals = Readonly<{ repeatIntervalMs: number; groupIntervalMs: number }>
 
-/** Time after which alerts that still fire are sent again: `repeat_interval`, or earlier if the entry of the notification log would expire. */
+/**
+ * Time after which alerts that still fire are sent again: `repeat_interval`, or earlier if the entry of the notification log would expire.
+ */
 export function repeatMs({ repeatIntervalMs }: Pick<Intervals, 'repeatIntervalMs'>, retentionMs: number): number {
   return Math.min(repeatIntervalMs, retentionMs)
 }
@@ -13,8 +16,8 @@ export function repeatMs({ repeatIntervalMs }: Pick<Intervals, 'repeatIntervalMs
 const lateMsMax = 600_000
 
 /**
- * How long the notification log keeps an entry. As with Alertmanager, this is twice the repeat interval or the retention; but at least until the first flush after the repeat
- * interval, or the end of the alerts would not be sent.
+ * How long the notification log keeps an entry. As with Alertmanager, this is twice the repeat interval or the retention; but at least
+ * until the first flush after the repeat interval, or the end of the alerts would not be sent.
  */
 export function logKeepMs(route: Intervals, retentionMs: number): number {
   const leastMs = repeatMs(route, retentionMs) + 2 * route.groupIntervalMs + lateMsMax
@@ -32,9 +35,11 @@ export function reasonToNotify(
 ): NotificationReason {
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
   if (!isSubset(firing, last.firing)) return last.firing.length === 0 ? 'first notification' : 'new alerts added'
-  // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another notification, whose entry no longer shows that end.
+  // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another notification, whose
+  // entry no longer shows that end.
   const isEnd = meets(resolved, last.firing)
-  // also for receivers without `send_resolved`: the log must no longer list the alerts as firing, or there would be no notification when they fire again
+  // also for receivers without `send_resolved`: the log must no longer list the alerts as firing,
+  // or there would be no notification when they fire again
   if (firing.length === 0) return isEnd ? 'all alerts resolved' : 'none'
   if (options.sendResolved && isEnd) return 'some alerts resolved'
   return last.sentAtMs < options.nowMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'

@@ -35,7 +35,10 @@ export type Post = Readonly<{
 /** Matches errors that occur before a connection exists, so that nothing was sent. */
 const neverSent = /\bdial |proxyconnect |\btls: |x509: |unsupported protocol/
 
-/** Sends a request and resolves to the response, whatever its status. Connection errors may be retried. Messages never contain the URL, which is secret for most services. */
+/**
+ * Sends a request and resolves to the response, whatever its status. Connection errors may be retried.
+ * Messages never contain the URL, which is secret for most services.
+ */
 export async function exchange(client: HttpClient, post: Post, signal: Cancellation): Promise<ReceiverResponse> {
   const body = post.json === undefined ? post.body : jsonText(post.json)
   const timeoutMs = post.timeoutMs ?? 0

@@ -5,8 +5,9 @@ import type { YamlNode } from '../../yaml/tree.ts'
 import type { Texts } from './texts.ts'
 
 /**
- * Executes all templates in a structure and returns it ready for JSON.stringify. The output of a template is parsed as YAML, so that `"{{ len .Alerts }}"` becomes a number
- * and JSON an object; strings in that output are not executed again. Keys are in the order Go writes them. @see alertmanager template.DeepCopyWithTemplate
+ * Executes all templates in a structure and returns it ready for JSON.stringify. The output of a template is parsed as YAML, so that
+ * `"{{ len .Alerts }}"` becomes a number and JSON an object; strings in that output are not executed again.
+ * Keys are in the order Go writes them. @see alertmanager template.DeepCopyWithTemplate
  */
 export function fillStructure(value: unknown, texts: Texts): unknown {
   if (typeof value === 'string') return typed(texts.say(value))

@@ -3,7 +3,10 @@ import { SendFailure } from './failure.ts'
 /** Bytes that are no UTF-8 become U+FFFD: error pages of proxies come in any encoding. */
 const lenient = new TextDecoder()
 
-/** The response of a service. The status counts even if the body was cut off, too long or too late, because it shows that the request arrived. */
+/**
+ * The response of a service. The status counts even if the body was cut off, too long or too late,
+ * because it shows that the request arrived.
+ */
 export class ReceiverResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>

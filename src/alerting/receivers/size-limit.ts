@@ -18,7 +18,10 @@ export const moreAlerts = (count: number): string => `and ${count} more ${count 
 
 export const addParagraph = (text: string, note: string): string => `${text.trimEnd()}\n\n${note}`
 
-/** The largest count from 1 to `max` that fits; 0 if none does. Starts with small counts, so that the cost depends on the result and not on `max`. */
+/**
+ * The largest count from 1 to `max` that fits; 0 if none does.
+ * Starts with small counts, so that the cost depends on the result and not on `max`.
+ */
 export function mostThatFit(max: number, fits: (count: number) => boolean): number {
   let [fitting, tooMany] = [0, max + 1]
   while (fitting + 1 < tooMany) {

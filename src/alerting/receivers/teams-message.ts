@@ -6,7 +6,9 @@ import { SendFailure } from './failure.ts'
 import type { Attempt } from './dependencies.ts'
 import { byteCount } from './size-limit.ts'
 
-/** Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again with half the size. */
+/**
+ * Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again with half the size.
+ */
 const messageBytesMax = 28_000
 const textBytesMin = 2_000
 

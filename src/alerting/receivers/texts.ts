@@ -1,5 +1,5 @@
-// The texts of one notification, from the templates of the configuration. If a template for people fails, they get the alerts as plain text with the error, because a page
-// with the wrong text is better than none. If the template of an address fails, nothing can be sent.
+// The texts of one notification, from the templates of the configuration. If a template for people fails, they get the alerts as plain text
+// with the error, because a page with the wrong text is better than none. If the template of an address fails, nothing can be sent.
 // A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../base/logger.ts'
 import { labelPairs } from '../../model/labels.ts'

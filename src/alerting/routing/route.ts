@@ -59,7 +59,10 @@ export class Route {
     this.routes = options.routes.map((child, i) => new Route(child, this, i))
   }
 
-  /** The nodes that an alert is routed to: the deepest matching ones below the first matching child, and below further children after one with `continue`. */
+  /**
+   * The nodes that an alert is routed to: the deepest matching ones below the first matching child,
+   * and below further children after one with `continue`.
+   */
   match(labels: Labels): readonly Route[] {
     if (!matchesAll(this.matchers, labels)) return []
     const found: Route[] = []

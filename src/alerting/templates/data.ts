@@ -128,7 +128,10 @@ export function templateData(input: TemplateInput, written?: WrittenFields): Str
   return new StructValue(fields, 'template.Data', { pointer: true, jsonNames: dataJson })
 }
 
-/** A copy of `templateData` in which templates list only `count` alerts, firing ones first. Counts and common labels remain those of all alerts. */
+/**
+ * A copy of `templateData` in which templates list only `count` alerts, firing ones first.
+ * Counts and common labels remain those of all alerts.
+ */
 export function listingOnly(data: StructValue, count: number): StructValue {
   const all = data.fields.get('Alerts') as ListValue
   const listed = new Set([...ofStatus(all, 'firing').items, ...ofStatus(all, 'resolved').items].slice(0, count))

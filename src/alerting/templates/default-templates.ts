@@ -1,5 +1,5 @@
-// The default templates of receivers. Names and plain texts are Alertmanager's, because users call and replace templates by name, and programs parse the texts of
-// notifications: rules of PagerDuty and filters of mail, for example. The mail for browsers is our own.
+// The default templates of receivers. Names and plain texts are Alertmanager's, because users call and replace templates by name, and
+// programs parse the texts of notifications: rules of PagerDuty and filters of mail, for example. The mail for browsers is our own.
 
 /** Lists the lines of all alerts. */
 const shared = `

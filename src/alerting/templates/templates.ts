@@ -1,4 +1,5 @@
-// Notification templates: the default ones, those of the user's files, which replace them, and the texts of the configuration that call them.
+// Notification templates: the default ones, those of the user's files, which replace them,
+// and the texts of the configuration that call them.
 import { utc } from '../../base/time-zone.ts'
 import type { TimeZone } from '../../base/time-zone.ts'
 import { labelsFrom } from '../../model/labels.ts'

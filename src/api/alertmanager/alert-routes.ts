@@ -52,7 +52,10 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
   return alerts
 }
 
-/** Checks alerts against the parameters `active`, `silenced`, `inhibited` and `filter`. Returns what suppresses the alert, or null if it is excluded. */
+/**
+ * Checks alerts against the parameters `active`, `silenced`, `inhibited` and `filter`.
+ * Returns what suppresses the alert, or null if it is excluded.
+ */
 function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) => Suppression | null {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
   const [active, silenced, inhibited] = ['active', 'silenced', 'inhibited'].map((name) => flagOf(form.first(name)))

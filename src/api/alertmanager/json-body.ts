@@ -33,7 +33,10 @@ function wrongJson(what: string, path: string, wanted: string): RequestProblem {
   return new RequestProblem(400, `parsing ${what} body from "" failed, because ${path} is not ${wanted}`)
 }
 
-/** Reads members of a JSON object like Go: names in any case, lone surrogates as U+FFFD. `path` is the object's position in messages: `0.` for the first of a list. */
+/**
+ * Reads members of a JSON object like Go: names in any case, lone surrogates as U+FFFD.
+ * `path` is the object's position in messages: `0.` for the first of a list.
+ */
 export class JsonObject {
   readonly #members: Members
   readonly #what: string

@@ -1,6 +1,7 @@
-// Accepts requests whose lines end with LF alone, from scripts and old clients. Go's server accepts them, Node's parser rejects them. Only a connection that
-// begins with such a request has a cost: the parser returns the rejected bytes, the head of the request is written again with CRLF, and the connection is served
-// a second time. The connection ends after the response, so that bytes after the request can't be interpreted as another request.
+// Accepts requests whose lines end with LF alone, from scripts and old clients. Go's server accepts them, Node's parser rejects them.
+// Only a connection that begins with such a request has a cost: the parser returns the rejected bytes, the head of the request is written
+// again with CRLF, and the connection is served a second time. The connection ends after the response, so that bytes after the request
+// can't be interpreted as another request.
 import type { RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 

@@ -16,8 +16,8 @@ const closeGraceMs = 5_000
 export type ListenerCounts = Readonly<{ accepted: () => void; closed: () => void }>
 
 /**
- * If there are too many, closes the connection that has been idle for the longest time, so that idle clients block nobody. If all connections
- * have requests, closes the new one: unlike Go, Node can't leave it waiting in the kernel's queue.
+ * If there are too many, closes the connection that has been idle for the longest time, so that idle clients block nobody.
+ * If all connections have requests, closes the new one: unlike Go, Node can't leave it waiting in the kernel's queue.
  */
 export class Connections {
   readonly #max: number

@@ -3,7 +3,10 @@ import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
 
 type Gather = () => Promise<readonly MetricFamily[]>
 
-/** @returns a function that gathers the same metrics. Like in Go, a scrape counts as being served in its own response, and as done in the next. */
+/**
+ * @returns a function that gathers the same metrics.
+ *   Like in Go, a scrape counts as being served in its own response, and as done in the next.
+ */
 export function countedScrapes(metrics: MetricsRegistry, gather: Gather): Gather {
   const done = metrics.counter('promhttp_metric_handler_requests_total', 'Total number of scrapes by HTTP status code.', ['code'])
   const [good, failed] = [done.labels('200'), done.labels('500')]

@@ -1,4 +1,5 @@
-// Rules for pages of other origins: the CORS headers that let them read, and the check that keeps them from changing anything through a user's browser (CSRF).
+// Rules for pages of other origins: the CORS headers that let them read,
+// and the check that keeps them from changing anything through a user's browser (CSRF).
 import type { IncomingHttpHeaders } from 'node:http'
 import { ownPageHeader } from '../../../protocols/http/own-page.ts'
 import { compileRegex } from '../../model/regex.ts'
@@ -63,7 +64,10 @@ function requestedHosts(headers: IncomingHttpHeaders): string[] {
 /** Whether requests with this method can change something, unless their route says otherwise. */
 export const isUnsafeMethod = (method: string | undefined): boolean => method !== 'GET' && method !== 'HEAD' && method !== 'OPTIONS'
 
-/** The route for preflight requests of a surface with `corsWrites`. Access-Control-Allow-Origin, which the edge adds, says whether the origin is allowed. */
+/**
+ * The route for preflight requests of a surface with `corsWrites`.
+ * Access-Control-Allow-Origin, which the edge adds, says whether the origin is allowed.
+ */
 export const preflightRoute = (path: string, allowedMethods: string): Route => ({
   methods: ['OPTIONS'],
   path,

@@ -65,7 +65,8 @@ export function failure(status: number, errorType: string, error: string): ApiRe
 }
 
 /**
- * The response for any thrown value. The error's code determines the status, except for `unavailable`, for which Prometheus' API responds with 500.
+ * The response for any thrown value. The error's code determines the status, except for `unavailable`,
+ * for which Prometheus' API responds with 500.
  * Anything but a PromhiveError is a bug: it is logged, and reported as an internal error.
  */
 export function failureOf(thrown: unknown, logger: Logger): ApiResponse {

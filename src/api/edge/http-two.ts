@@ -42,7 +42,9 @@ export class Http2Sessions {
   readonly #all = new Map<ServerHttp2Session, SessionState>()
   #timer: { cancel(): void } | null = null
 
-  /** @param readTimeoutMs the time within which a whole request must arrive or its response must begin; also the limit for idle connections. */
+  /**
+   * @param readTimeoutMs the time within which a whole request must arrive or its response must begin; also the limit for idle connections.
+   */
   constructor(clock: EdgeClock, connections: Connections, readTimeoutMs: number) {
     this.#clock = clock
     this.#connections = connections
@@ -129,8 +131,8 @@ export class Http2Sessions {
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 
 /**
- * Serves connections that begin with HTTP/2 without negotiating it over TLS, which clients of gRPC do. The parser of HTTP/1.1 detects the HTTP/2 preface and
- * stops there, so other connections have no additional cost.
+ * Serves connections that begin with HTTP/2 without negotiating it over TLS, which clients of gRPC do.
+ * The parser of HTTP/1.1 detects the HTTP/2 preface and stops there, so other connections have no additional cost.
  * @returns a function that serves such a connection, and returns false for others. `rest` is the bytes after the preface.
  */
 export function http2WithoutTls(

@@ -9,7 +9,9 @@ import type { ApiRequest } from './routes.ts'
 
 /** Records the profiles for /debug/pprof. The edge encodes them. */
 export interface ProfilesBackend {
-  /** Records a CPU profile of all threads for this time, or until the signal aborts. Throws UNAVAILABLE while another one is being recorded. */
+  /**
+   * Records a CPU profile of all threads for this time, or until the signal aborts. Throws UNAVAILABLE while another one is being recorded.
+   */
   cpu(seconds: number, withIdle: boolean, signal: AbortSignal): Promise<PprofProfile>
   /** Returns the current content of all threads' heaps. */
   heap(collect: boolean): Promise<PprofProfile>

@@ -1,4 +1,5 @@
-// Limits the memory of all responses that wait for their clients, so that a few slow readers of large responses can't exhaust the machine's memory.
+// Limits the memory of all responses that wait for their clients,
+// so that a few slow readers of large responses can't exhaust the machine's memory.
 import type { ServerResponse } from 'node:http'
 import type { Logger } from '../../base/logger.ts'
 import type { EdgeClock } from './routes.ts'
@@ -28,8 +29,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Counts a response until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a single response may have any
-   * size. Returns null if there is still not enough memory: then the response must be dropped.
+   * Counts a response until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a single response may
+   * have any size. Returns null if there is still not enough memory: then the response must be dropped.
    */
   hold(response: ServerResponse, bytes: number): Progress | null {
     const progress = { takenBytes: 0 }

@@ -21,7 +21,9 @@ export type Surface = Readonly<{
   routePrefix: string
   /** The URL under which users reach the server, without a trailing slash. */
   externalUrl: string
-  /** RE2 pattern, matched against the whole Origin header; pages of these origins may read and write. But `.*` only lets all origins read. */
+  /**
+   * RE2 pattern, matched against the whole Origin header; pages of these origins may read and write. But `.*` only lets all origins read.
+   */
   corsOrigin: string
   /** Whether `.*` also lets all origins write. Then the surface has its own preflight routes, and other origins get no CORS headers. */
   corsWrites?: boolean
@@ -89,7 +91,9 @@ export type Route = Readonly<{
   handler: Handler
   /** Whether the route responds with 503 until the storage is ready. Default: true. */
   needsReady?: boolean
-  /** Whether the route is part of /api/v1, with CORS headers, JSON errors and compressed responses. Default: true for paths below /api/v1. */
+  /**
+   * Whether the route is part of /api/v1, with CORS headers, JSON errors and compressed responses. Default: true for paths below /api/v1.
+   */
   api?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
@@ -97,6 +101,8 @@ export type Route = Readonly<{
   ownBody?: boolean
   /** The route is rejected in agent mode. */
   serverOnly?: boolean
-  /** The route changes nothing, even by POST. All other routes reject POST, PUT and DELETE from pages of other origins (cross-origin.ts). */
+  /**
+   * The route changes nothing, even by POST. All other routes reject POST, PUT and DELETE from pages of other origins (cross-origin.ts).
+   */
   readsOnly?: boolean
 }>

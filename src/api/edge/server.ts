@@ -24,7 +24,10 @@ import { clientAuthOf, clientProblem, secureContext, WebConfigFile, WebGuard } f
 
 /** The addresses and limits of a program's HTTP server. */
 export type EdgeOptions = Readonly<{
-  /** `host:port`, `[v6]:port` or `:port`, where port 0 selects a free one, or `fd:3` for an open socket that systemd passes. At least one address. */
+  /**
+   * `host:port`, `[v6]:port` or `:port`, where port 0 selects a free one, or `fd:3` for an open socket that systemd passes.
+   * At least one address.
+   */
   listenAddresses: readonly string[]
   /** --web.config.file, or null. */
   webConfig: Readonly<{ path: string; files: WebFiles }> | null
@@ -55,7 +58,8 @@ export interface Api {
   close(graceMs?: number): Promise<void>
 }
 
-// These modules are not imported, because an import of node:http loads all of fetch and WebSocket for its exports, and the others are needed only for TLS.
+// These modules are not imported, because an import of node:http loads all of fetch and WebSocket for its exports,
+// and the others are needed only for TLS.
 const { createServer: createHttp } = process.getBuiltinModule('node:http')
 
 type Server = HttpServer | HttpsServer | Http2SecureServer
@@ -112,7 +116,9 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   }
 }
 
-/** Clients that treat the server as a proxy request `http://host/path`. This leaves the path in the URL and moves the host into the header. */
+/**
+ * Clients that treat the server as a proxy request `http://host/path`. This leaves the path in the URL and moves the host into the header.
+ */
 function dropOrigin(request: IncomingMessage): void {
   const url = request.url ?? '/'
   if (url.startsWith('/')) return
@@ -137,7 +143,8 @@ function makeServer(
     keepAliveTimeout: options.readTimeoutMs,
     maxHeaderSize: headerBytesMax,
     connectionsCheckingInterval: Math.min(30_000, Math.max(1_000, options.readTimeoutMs / 2)),
-    // Requests without a body emit no events, which saves a fifth of the time that Node takes for a small request. `readableEnded` is true for them
+    // Requests without a body emit no events, which saves a fifth of the time that Node takes for a small request.
+    // `readableEnded` is true for them
     optimizeEmptyRequests: true,
   }
   if (file === null || web === null || web.tls === null || options.webConfig === null) {

@@ -15,7 +15,10 @@ export type WebTlsOptions = Readonly<{
   clientCa: string
   clientCaFile: string
   clientAuth: ClientAuth
-  /** The allowed names, compared exactly with each DNS name, e-mail, IP and URI of the client's certificate. Null: all certificates are allowed. */
+  /**
+   * The allowed names, compared exactly with each DNS name, e-mail, IP and URI of the client's certificate.
+   * Null: all certificates are allowed.
+   */
   clientAllowedSans: readonly string[] | null
   minVersion: WebTlsVersion
   maxVersion: WebTlsVersion

@@ -1,4 +1,5 @@
-// Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries, and the embedded Alertmanager.
+// Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries,
+// and the embedded Alertmanager.
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
 import { PromhiveError } from '../../base/errors.ts'

@@ -1,6 +1,6 @@
-// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/api converts to JSON, so backends are
-// independent of HTTP. They throw PromhiveError, whose code determines status and errorType (src/api/edge/envelope.ts). An AbortSignal aborts when
-// the client disconnects or the server stops: the function may then throw any error.
+// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/api converts to JSON, so
+// backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType (src/api/edge/envelope.ts).
+// An AbortSignal aborts when the client disconnects or the server stops: the function may then throw any error.
 import type { Appender } from '../../model/appender.ts'
 import type { AssetsBackend } from '../edge/application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'
@@ -41,7 +41,10 @@ export interface ApiBackend {
   readonly dashboards: DashboardsBackend
   /** Null if this node is not in a hive: then /api/v1/cluster gets status 404. */
   readonly cluster: ClusterBackend | null
-  /** Returns the handler of the embedded Alertmanager for a GET of this path. Null if there is no Alertmanager, or if it has other users than this API. */
+  /**
+   * Returns the handler of the embedded Alertmanager for a GET of this path.
+   * Null if there is no Alertmanager, or if it has other users than this API.
+   */
   readonly alertmanager: ((path: string) => Handler | null) | null
 }
 

@@ -1,4 +1,5 @@
-// --enable-feature=metadata-default-time-range: requests for series, labels and names without a time range return those of the last hour instead of all.
+// --enable-feature=metadata-default-time-range: requests for series,
+// labels and names without a time range return those of the last hour instead of all.
 import type { Form } from '../edge/form.ts'
 import { timeText } from './time-text.ts'
 

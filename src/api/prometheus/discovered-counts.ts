@@ -1,4 +1,5 @@
-// /api/promhive/discovered?search=…: the number of discovered targets in each scrape pool that match these words. A browser would have to load all targets to count them.
+// /api/promhive/discovered?search=…: the number of discovered targets in each scrape pool that match these words.
+// A browser would have to load all targets to count them.
 import type { ActiveTarget, DroppedTarget } from '../../../protocols/bus/status.ts'
 import type { DiscoveredCounts } from '../../../protocols/http/prometheus-responses.ts'
 import type { Labels } from '../../model/labels.ts'

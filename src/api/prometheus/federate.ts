@@ -127,8 +127,8 @@ function familiesText(families: readonly Family[], format: MetricFormat): string
 }
 
 /**
- * Cumulative counts of a histogram with custom buckets, by upper bound, without +Inf; and the total count. After a sum in PromQL, rounding may make the count less
- * than the sum of its buckets: then the sum is used, because receivers reject decreasing counts.
+ * Cumulative counts of a histogram with custom buckets, by upper bound, without +Inf; and the total count. After a sum in PromQL, rounding
+ * may make the count less than the sum of its buckets: then the sum is used, because receivers reject decreasing counts.
  */
 function classicBuckets(histogram: Histogram): Readonly<{ buckets: [bound: number, count: number][]; count: number }> {
   const bounds = histogram.customBounds ?? new Float64Array(0)

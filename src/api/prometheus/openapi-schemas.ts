@@ -1,5 +1,5 @@
-// Schemas of responses for the OpenAPI document, equivalent to the types in protocols/http/prometheus-responses.ts. They have the same names as in Prometheus' document,
-// so that generated clients work with both servers.
+// Schemas of responses for the OpenAPI document, equivalent to the types in protocols/http/prometheus-responses.ts.
+// They have the same names as in Prometheus' document, so that generated clients work with both servers.
 
 export type Schema = Readonly<Record<string, unknown>>
 

@@ -26,7 +26,10 @@ export type ApiOptions = EdgeOptions &
     /** Enables the routes, parameters and limits of --enable-feature=query-cost. */
     enableQueryCost: boolean
     searchLimitMax: number
-    /** The time range of requests for series and labels, and of searches, if the request gives none; 0: no limit for lists, and an hour for searches. */
+    /**
+     * The time range of requests for series and labels, and of searches, if the request gives none; 0: no limit for lists,
+     * and an hour for searches.
+     */
     listRangeMsDefault: number
     remoteReadSamplesMax: number
     remoteReadFrameBytesMax: number

@@ -55,7 +55,10 @@ export function timeOr(form: Form, name: string, otherwise: number): number {
 
 const int64Nanos = 2 ** 63
 
-/** Parses seconds, with an optional fraction, or a duration such as `1h30m`. @returns ms, not rounded. Throws BAD_REQUEST with Prometheus' message, without the parameter's name. */
+/**
+ * Parses seconds, with an optional fraction, or a duration such as `1h30m`.
+ * @returns ms, not rounded. Throws BAD_REQUEST with Prometheus' message, without the parameter's name.
+ */
 export function durationOf(text: string): number {
   const seconds = parseGoFloat(text)
   if (seconds !== null) {

@@ -51,9 +51,15 @@ export type QueryOptions = Readonly<{
   stats: 'none' | 'basic' | 'all'
   /** Null for the server's setting. */
   useStartTimestamps: boolean | null
-  /** Limits in addition to those of the server, 0 for none, and whether the response contains the query's cost. Null without --enable-feature=query-cost. */
+  /**
+   * Limits in addition to those of the server, 0 for none, and whether the response contains the query's cost.
+   * Null without --enable-feature=query-cost.
+   */
   cost: Readonly<{ seriesMax: number; samplesReadMax: number; durationMaxMs: number; isShown: boolean }> | null
-  /** In a hive: whether the response may omit samples that no available node has, and contain a warning instead. If false, the query fails. Default: true. */
+  /**
+   * In a hive: whether the response may omit samples that no available node has, and contain a warning instead. If false, the query fails.
+   * Default: true.
+   */
   partialResponse?: boolean
   origin: RequestOrigin
 }>
@@ -64,8 +70,10 @@ export type InstantQuery = QueryOptions & Readonly<{ timeMs: number }>
 export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>
 
 /**
- * The response as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts, which are sent one after the other without changes.
- * The parts may be in pages that the worker needs back: after sending them, or if they are not needed, `releasePages` of src/base must be called.
+ * The response as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts, which are sent one
+ * after the other without changes.
+ * The parts may be in pages that the worker needs back: after sending them, or if they are not needed,
+ * `releasePages` of src/base must be called.
  */
 export type QueryResponse = Readonly<{
   data: readonly Uint8Array[]
@@ -102,7 +110,10 @@ export type SeriesExemplars = Readonly<{
   exemplars: readonly Readonly<{ labels: Labels; value: number; timeMs: number }>[]
 }>
 
-/** `limit` is 0 for all. A backend may return more values than `limit`; the edge omits them and adds a warning. So it should return at least limit + 1, if there are as many. */
+/**
+ * `limit` is 0 for all. A backend may return more values than `limit`; the edge omits them and adds a warning.
+ * So it should return at least limit + 1, if there are as many.
+ */
 export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[] }>
 
 const queryParameter = (what: string): Parameter => parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', true)

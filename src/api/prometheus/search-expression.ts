@@ -1,4 +1,5 @@
-// Parses `search_expr` of /api/v1/search/*: words joined by AND, OR and NOT, with parentheses and quotes. Source: prometheus util/searchexpr.
+// Parses `search_expr` of /api/v1/search/*: words joined by AND, OR and NOT, with parentheses and quotes.
+// Source: prometheus util/searchexpr.
 import { badRequest } from '../edge/form.ts'
 import { quote } from '../../model/labels.ts'
 import { termScorer, type Scorer, type SearchTerms } from './search-score.ts'
@@ -158,8 +159,8 @@ function bytesOf(text: string): number {
 type Ways = Float64Array
 
 /**
- * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's words. A value must not contain words after NOT,
- * which do not contribute to the score.
+ * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's words.
+ * A value must not contain words after NOT, which do not contribute to the score.
  */
 export function expressionScorer(expression: SearchExpression, search: Omit<SearchTerms, 'terms'>): Scorer {
   const match = compile(expression, search)

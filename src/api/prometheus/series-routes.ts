@@ -16,7 +16,10 @@ import { invalidParameter, limitOf, maxTimeMs, minTimeMs, partialResponseOf, tim
 import type { EdgeOf } from './prometheus-edge.ts'
 import { type Found, type QueryResponse, type QueryLanguage, truncated } from './query-routes.ts'
 
-/** A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors, everything does. Ranges include both ends. */
+/**
+ * A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors, everything does.
+ * Ranges include both ends.
+ */
 export type SeriesQuery = Readonly<{
   matchers: readonly (readonly Matcher[])[]
   startMs: number
@@ -38,7 +41,10 @@ export interface SeriesBackend {
   listed(query: ListQuery, signal: Cancellation): Promise<QueryResponse>
   /** The newest sample of every series in the range, without stale series. */
   latest(query: SeriesQuery, signal: Cancellation): Promise<LatestSamples>
-  /** Raw samples for remote read, with series sorted by labels and samples by time. Throws TOO_LARGE if there are more than `samplesMax` samples. */
+  /**
+   * Raw samples for remote read, with series sorted by labels and samples by time.
+   * Throws TOO_LARGE if there are more than `samplesMax` samples.
+   */
   samples(query: SamplesQuery, signal: AbortSignal): Promise<readonly SeriesSamples[]>
   /** Like `samples`, as chunks. Throws TOO_LARGE if they have more than `bytesMax` bytes. */
   chunks(query: ChunksQuery, signal: AbortSignal): Promise<readonly ChunkedSeries[]>

@@ -23,7 +23,9 @@ export type PushgatewayOptions = Readonly<{
   /** `/` or `/push`, without a trailing slash. */
   routePrefix: string
   telemetryPath: string
-  /** Origins whose pages may read, push and delete: RE2, matched against the whole Origin header. '': all may read the API, none may write. */
+  /**
+   * Origins whose pages may read, push and delete: RE2, matched against the whole Origin header. '': all may read the API, none may write.
+   */
   corsOrigin: string
   enableAdminApi: boolean
   enableLifecycle: boolean
@@ -155,7 +157,10 @@ function statusOf({ code }: PromhiveError): number {
   return code === 'BAD_REQUEST' || code === 'DECODE' ? 400 : code === 'TOO_LARGE' ? 413 : 503
 }
 
-/** Splits the path into segments. A value can't contain a slash, because even an escaped one separates segments. A slash after only a job is ignored. */
+/**
+ * Splits the path into segments. A value can't contain a slash, because even an escaped one separates segments.
+ * A slash after only a job is ignored.
+ */
 function partsOf({ parameters }: ApiRequest): string[] {
   const parts = (parameters['*'] ?? '').split('/')
   if (parts.length === 3 && parts[2] === '') parts.pop()

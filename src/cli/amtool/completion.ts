@@ -1,4 +1,5 @@
-// Writes shell completions and a man page: `eval "$(promhive amtool --completion-script-bash)"` completes `amtool`, as an alias for `promhive amtool`.
+// Writes shell completions and a man page: `eval "$(promhive amtool --completion-script-bash)"` completes `amtool`,
+// as an alias for `promhive amtool`.
 import type { Command } from 'commander'
 
 type Level = { path: string; words: string[] }

@@ -6,7 +6,10 @@ import { labelsFromObject, type Labels } from '../../model/labels.ts'
 import { parseMoment, zeroMoment, type Moment } from '../../model/moment.ts'
 import type { StructValue } from '../../template/value.ts'
 
-/** Uses all fields as they are written. The status and the common labels and annotations are calculated if they are missing. @throws PromhiveError BAD_REQUEST */
+/**
+ * Uses all fields as they are written. The status and the common labels and annotations are calculated if they are missing.
+ * @throws PromhiveError BAD_REQUEST
+ */
 export function readTemplateData(text: string, path: string): StructValue {
   try {
     const data = new Fields(JSON.parse(text), 'the data')

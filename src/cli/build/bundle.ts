@@ -1,4 +1,5 @@
-// Builds dist/ (see inputs.js). The code that a thread needs at its start is in one file instead of hundreds. Tables of source places keep names and positions readable.
+// Builds dist/ (see inputs.js). The code that a thread needs at its start is in one file instead of hundreds.
+// Tables of source places keep names and positions readable.
 // Code that is not needed at the start (such as the inspector) has files of its own, which are loaded when they are needed.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,6 +1,6 @@
-// Runs the built programs, so that V8's compiled code is stored with them (see load-built.js) and available from the first start. Only code that was executed is stored. So
-// the server runs three times: the first two runs leave a snapshot and a log, from which the last one recovers. Each run ends when its work is done, however busy the
-// machine is.
+// Runs the built programs, so that V8's compiled code is stored with them (see load-built.js) and available from the first start.
+// Only code that was executed is stored. So the server runs three times: the first two runs leave a snapshot and a log, from which the last
+// one recovers. Each run ends when its work is done, however busy the machine is.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -80,7 +80,9 @@ const configurationOf = (address: string): string =>
 
 const exitOf = (child: ChildProcess): Promise<void> => new Promise((resolve) => child.once('exit', () => resolve()))
 
-/** Repeats a check until it succeeds or the program ends. After a minute, the build continues without it; starts are then slower, but work. */
+/**
+ * Repeats a check until it succeeds or the program ends. After a minute, the build continues without it; starts are then slower, but work.
+ */
 async function until(child: ChildProcess, isSo: () => Promise<boolean>): Promise<void> {
   for (let tries = 0; tries < 1_200 && child.exitCode === null && !(await isSo().catch(() => false)); tries++) await sleep(50)
 }

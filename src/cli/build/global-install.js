@@ -1,8 +1,8 @@
 // Makes `npm install --global` work from a git address or a fresh checkout. This file runs on old versions of Node.
 //
-// For a git address, npm clones the repository and runs `npm install` in the clone, but passes --global on to it. So the packages that the build needs are not
-// installed, and the global folder of Promhive becomes a link to the clone. npm then runs the build a second time, unpacks the result through that link, and
-// deletes the clone.
+// For a git address, npm clones the repository and runs `npm install` in the clone, but passes --global on to it.
+// So the packages that the build needs are not installed, and the global folder of Promhive becomes a link to the clone. npm then runs the
+// build a second time, unpacks the result through that link, and deletes the clone.
 import { spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -10,7 +10,9 @@ import { basename, join } from 'node:path'
 const { env } = process
 const isGlobal = env['npm_config_global'] === 'true' || env['npm_config_location'] === 'global'
 
-/** The environment for an npm that installs in a folder. The npm that runs the build passes its settings as variables, among them --global. */
+/**
+ * The environment for an npm that installs in a folder. The npm that runs the build passes its settings as variables, among them --global.
+ */
 export function localEnvironment() {
   return Object.fromEntries(Object.entries(env).filter(([key]) => !/^npm_config_(global$|prefix|location|omit|include)/i.test(key)))
 }

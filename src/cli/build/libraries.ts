@@ -1,4 +1,5 @@
-// Builds the libraries that other programs import: dist/lib/‹name›.cjs, with type declarations. Both `import` and `require` can load them on all versions of Node.
+// Builds the libraries that other programs import: dist/lib/‹name›.cjs, with type declarations.
+// Both `import` and `require` can load them on all versions of Node.
 // Promhive itself does not need them.
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

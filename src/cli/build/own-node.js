@@ -1,4 +1,5 @@
-// If the machine's Node is too old for Promhive, the build installs a newer one into node_modules of the checkout, which all its scripts then use as `node`.
+// If the machine's Node is too old for Promhive, the build installs a newer one into node_modules of the checkout,
+// which all its scripts then use as `node`.
 // This file itself runs on old versions of Node.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
@@ -10,7 +11,8 @@ import { localEnvironment } from './global-install.js'
 const version = '24.21.0'
 
 /**
- * The path of a Node that can build and run Promhive: this one, or another in node_modules. Null if there is none; the reason has been printed.
+ * The path of a Node that can build and run Promhive: this one, or another in node_modules.
+ * Null if there is none; the reason has been printed.
  * @param {string} root of the checkout
  */
 export function nodeFor(root) {

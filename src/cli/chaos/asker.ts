@@ -1,5 +1,6 @@
-// Asks every node repeatedly, during the faults, how many samples the clients have written. An answer may be an error, or say that it is incomplete. Any other answer must have all
-// samples that were acknowledged before the request, except for those that a node which is partitioned keeps on its disk.
+// Asks every node repeatedly, during the faults, how many samples the clients have written.
+// An answer may be an error, or say that it is incomplete. Any other answer must have all samples that were acknowledged before the
+// request, except for those that a node which is partitioned keeps on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { smallest } from '../../base/extremes.ts'
 import { clientMetric, seriesOfClient, type Client } from './client.ts'

@@ -1,4 +1,5 @@
-// A client that writes numbered samples by remote write, and repeats each until a node accepts it. Remembers which samples were acknowledged.
+// A client that writes numbered samples by remote write, and repeats each until a node accepts it.
+// Remembers which samples were acknowledged.
 import snappy from 'snappyjs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { encodeWriteV1 } from '../../../protocols/remote/write-encode.ts'

@@ -1,9 +1,13 @@
-// Configurations for the programs of an installation. All intervals are short, so that a minute is enough to see what normally takes an hour.
+// Configurations for the programs of an installation.
+// All intervals are short, so that a minute is enough to see what normally takes an hour.
 import { appendAll } from '../../base/append-all.ts'
 import { discoveryPath, hostNames } from './hosts.ts'
 
 export const scrapeMs = 2_000
-/** Longer than a write waits for a node that has just died, because a group whose evaluation takes longer than its interval misses evaluations. */
+/**
+ * Longer than a write waits for a node that has just died,
+ * because a group whose evaluation takes longer than its interval misses evaluations.
+ */
 export const evaluationMs = 3_000
 export const ruleSeries = 'hosts:up:sum'
 
@@ -15,7 +19,11 @@ export const rules = `groups:
   rules: [{alert: Down, expr: up == 0, for: 1s}]
 `
 
-/** @param hosts port of the hosts. @param alertmanagers ports of the Alertmanagers. @param discovery port of the service discovery; null: the hosts are listed in the configuration. */
+/**
+ * @param hosts port of the hosts.
+ * @param alertmanagers ports of the Alertmanagers.
+ * @param discovery port of the service discovery; null: the hosts are listed in the configuration.
+ */
 export function prometheusConfiguration(hosts: number, alertmanagers: readonly number[], discovery: number | null): string {
   const found =
     discovery === null
@@ -34,7 +42,10 @@ scrape_configs:
 `
 }
 
-/** Each host has its own group, so that a notification is about one host. The interval of groups is longer than one Alertmanager waits for the other; otherwise both might notify at the same moment. */
+/**
+ * Each host has its own group, so that a notification is about one host. The interval of groups is longer than one Alertmanager waits for
+ * the other; otherwise both might notify at the same moment.
+ */
 export function alertmanagerConfiguration(pager: number): string {
   return `route: {receiver: pager, group_by: [alertname, instance], group_wait: 1s, group_interval: 5s, repeat_interval: 4h}
 receivers: [{name: pager, webhook_configs: [{url: 'http://127.0.0.1:${pager}/'}]}]

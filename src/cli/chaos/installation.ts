@@ -1,4 +1,5 @@
-// A complete installation in a temporary directory and on loopback: nats-servers, nodes, Alertmanagers, the hosts that they scrape, and the pager that they notify.
+// A complete installation in a temporary directory and on loopback: nats-servers, nodes, Alertmanagers, the hosts that they scrape,
+// and the pager that they notify.
 //
 //   n1 n2 n3 ── s1 s2 s3        all of them connect through the doors of the network, where links can fail
 //     │    a1 a2 ── pager

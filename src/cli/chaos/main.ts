@@ -1,4 +1,5 @@
-// `promhive chaos`: runs real nodes, nats-servers and Alertmanagers, and causes faults. Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
+// `promhive chaos`: runs real nodes, nats-servers and Alertmanagers, and causes faults.
+// Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
 import { writeFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError } from 'commander'
 import { messageOf } from '../../base/errors.ts'
@@ -87,8 +88,8 @@ export async function chaos(argv: readonly string[]): Promise<number> {
     for (const { name, about, missing } of scenarios) console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
     return 0
   }
-  // When the user interrupts this program, the exit handler of an installation ends all programs that were started. A second signal, which npm and shells send after that of the
-  // terminal, must not interrupt the handler
+  // When the user interrupts this program, the exit handler of an installation ends all programs that were started.
+  // A second signal, which npm and shells send after that of the terminal, must not interrupt the handler
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
   const results: Result[] = []
   if (options.node.length > 0) {

@@ -1,4 +1,5 @@
-// A small disk for one node: a tmpfs in its own mount namespace, which is visible only to the node and ends with it. It is filled through /proc.
+// A small disk for one node: a tmpfs in its own mount namespace, which is visible only to the node and ends with it.
+// It is filled through /proc.
 import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Starts programs for `npm run hive` and `promhive chaos`. Each has its own process group, so Ctrl-C reaches only the parent, which then ends them in order.
+// Starts programs for `npm run hive` and `promhive chaos`.
+// Each has its own process group, so Ctrl-C reaches only the parent, which then ends them in order.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 

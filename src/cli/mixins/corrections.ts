@@ -2,8 +2,8 @@
 import { recordOf, recordsOf, type Json } from '../../dashboards/json.ts'
 
 /**
- * Corrects the alert for failures of remote write, which compares failed samples with all samples. Older versions have a counter of successful samples, to which the
- * failed ones must be added. Newer versions count all samples, including failed ones.
+ * Corrects the alert for failures of remote write, which compares failed samples with all samples. Older versions have a counter of
+ * successful samples, to which the failed ones must be added. Newer versions count all samples, including failed ones.
  */
 export function correctedExpr(expr: string): string {
   return expr.replace(

@@ -1,5 +1,6 @@
-// Updates the rules and dashboards for Kubernetes in the Helm chart from a checkout of prometheus-operator/kube-prometheus: node src/cli/mixins/main.ts DIRECTORY
-// They are from the mixins of Kubernetes, node-exporter, kube-state-metrics, Prometheus and Alertmanager, which all have the Apache License 2.0.
+// Updates the rules and dashboards for Kubernetes in the Helm chart from a checkout of prometheus-operator/kube-prometheus: node
+// src/cli/mixins/main.ts DIRECTORY They are from the mixins of Kubernetes, node-exporter, kube-state-metrics, Prometheus and Alertmanager,
+// which all have the Apache License 2.0.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +15,10 @@ type ConfigMaps = Readonly<{ items: readonly Readonly<{ data: Readonly<Record<st
 
 const chart = join(import.meta.dirname, '../../../charts/promhive')
 
-/** Files of the chart, by the manifest that they are made from. Rules for the operator and for Grafana are left out, because the chart installs neither. */
+/**
+ * Files of the chart, by the manifest that they are made from.
+ * Rules for the operator and for Grafana are left out, because the chart installs neither.
+ */
 const ruleFiles = {
   general: 'kubePrometheus',
   kubernetes: 'kubernetesControlPlane',

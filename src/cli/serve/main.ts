@@ -1,4 +1,5 @@
-// `promhive serve`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid configuration or flags, as in Prometheus).
+// `promhive serve`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid configuration or flags,
+// as in Prometheus).
 import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -58,7 +59,8 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const compute = nodeCompute({ threads })
   const workers = parsed.flags['storage.workers'] || compute.workersDefault
   compute.prepare(storageWorker, workers)
-  // First loads the code for the configuration, then that of the storage. The code that serves and scrapes is loaded while the storage recovers
+  // First loads the code for the configuration, then that of the storage.
+  // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration } = await import('../../server/prometheus/configuration.ts')
   // A SIGHUP between reading the files and starting the server must not be lost
   let changed = false

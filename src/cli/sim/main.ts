@@ -1,4 +1,5 @@
-// `promhive sim`: simulates whole hives in virtual time, from a seed. Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
+// `promhive sim`: simulates whole hives in virtual time, from a seed.
+// Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
 import { Command, CommanderError, InvalidArgumentError } from 'commander'
 import { smallest } from '../../base/extremes.ts'
 import { printFault } from '../../server/simulation/faults.ts'

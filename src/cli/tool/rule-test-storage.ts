@@ -27,7 +27,8 @@ export interface RuleTestStorage {
 }
 
 /**
- * Opens a storage for the series of one `load` command of promqltest's language (`load 1m\n  series values\n …`). The first samples are at `startMs`.
+ * Opens a storage for the series of one `load` command of promqltest's language (`load 1m\n  series values\n …`).
+ * The first samples are at `startMs`.
  * @returns the storage, or an error message with the position in the script, `line:column: …`.
  */
 export type OpenRuleTestStorage = (

@@ -12,7 +12,8 @@ export type FileReport = {
 }
 
 /**
- * Runs all files. Prints `passed/total` for each file, the first difference of each failure with its line, and finally `N passed, M failed`.
+ * Runs all files. Prints `passed/total` for each file, the first difference of each failure with its line,
+ * and finally `N passed, M failed`.
  * With `json`, prints one object instead.
  * @returns the exit code: 1 if a test failed or a file could not be read.
  */

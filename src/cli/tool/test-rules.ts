@@ -1,4 +1,5 @@
-// `test rules`: evaluates rules over the series in test files, and compares alerts and query results. Source: prometheus cmd/promtool/unittest.go.
+// `test rules`: evaluates rules over the series in test files, and compares alerts and query results.
+// Source: prometheus cmd/promtool/unittest.go.
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'

@@ -70,7 +70,9 @@ export function toolIo(): ToolIo {
 
 const sleeper = new Int32Array(new SharedArrayBuffer(4))
 
-/** Writes everything, and waits while a pipe is full. Otherwise the rest would fill the memory, and would be lost at the end of the process. */
+/**
+ * Writes everything, and waits while a pipe is full. Otherwise the rest would fill the memory, and would be lost at the end of the process.
+ */
 function writeAll(stream: 1 | 2, text: string): void {
   const bytes = Buffer.from(text)
   for (let at = 0; at < bytes.length;) {

@@ -145,7 +145,8 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
     const { line, column } = reader.placeOf(written)
     const warn = (message: string): void => void warnings.push(`${reader.file}:${line}:${column}: ${message}`)
     const { repeatIntervalMs, groupIntervalMs } = route
-    // a notification is repeated at the first flush after repeat_interval, which counts from the end of the last notification, slightly after a flush
+    // a notification is repeated at the first flush after repeat_interval, which counts from the end of the last notification,
+    // slightly after a flush
     const realMs = (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
     if (isOwn(written) && realMs - repeatIntervalMs > repeatIntervalMs / 10) {
       warn(`notifications repeat every ${seconds(realMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`) // prettier-ignore

@@ -1,4 +1,5 @@
-// Buckets in Google's and Microsoft's clouds, with Thanos' configuration. Source: thanos-io/objstore providers/gcs.Config, providers/azure.Config.
+// Buckets in Google's and Microsoft's clouds, with Thanos' configuration.
+// Source: thanos-io/objstore providers/gcs.Config, providers/azure.Config.
 import { Secret } from '../../base/secret.ts'
 import { attemptsOf, bucketDuration, httpConfig, retryPolicy, toTransport, type RetryPolicy } from './http.ts'
 import { bool, field, int, secret, struct, text, type Report, type ValueOf } from '../../schema/schema.ts'
@@ -125,7 +126,9 @@ function azureRetries({
 
 type Connected = Readonly<{ account: string; service: string; accountKey: Secret; signedQuery: Secret }>
 
-/** Parses a connection string from Azure's portal: `AccountName=…;AccountKey=…;EndpointSuffix=core.windows.net`. Null if it is incomplete. */
+/**
+ * Parses a connection string from Azure's portal: `AccountName=…;AccountKey=…;EndpointSuffix=core.windows.net`. Null if it is incomplete.
+ */
 function connected(connection: Secret): Connected | null {
   const members = new Map(
     connection

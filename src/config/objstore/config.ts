@@ -1,4 +1,5 @@
-// The file of --objstore.config-file, in Thanos' format. Source: thanos-io/objstore client.BucketConfig, providers/s3.Config, providers/filesystem.Config.
+// The file of --objstore.config-file, in Thanos' format. Source: thanos-io/objstore client.BucketConfig, providers/s3.Config,
+// providers/filesystem.Config.
 import { quote } from '../../model/labels.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../yaml/tree.ts'

@@ -1,4 +1,5 @@
-// Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config, cos.Config, oss.Config, bos.Config, obs.Config.
+// Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config, cos.Config,
+// oss.Config, bos.Config, obs.Config.
 import type { Secret } from '../../base/secret.ts'
 import type { SigV4Options } from '../../model/http-options.ts'
 import { quote } from '../../model/labels.ts'

@@ -6,7 +6,10 @@ import { formHeaders, type AwsAccount } from '../../cloud/aws.ts'
 
 type Service = Readonly<{ service: string; endpoint: string }>
 
-/** Omits parameters without a value. Returns the element `<action>Result` of the answer, or the whole answer if the service has no such element. */
+/**
+ * Omits parameters without a value. Returns the element `<action>Result` of the answer,
+ * or the whole answer if the service has no such element.
+ */
 export async function askForXml(
   api: Api,
   account: AwsAccount,
@@ -27,7 +30,10 @@ export async function askForJson<T>(api: Api, account: AwsAccount, service: Serv
   return parseJson<T>(await account.call(api, { ...service, headers, body: JSON.stringify(question) }), service.service)
 }
 
-/** Filters in the format of EC2, `Filter.1.Name`, `Filter.1.Value.1`, …, or of RDS, `Filters.Filter.1.Name`, `Filters.Filter.1.Values.Value.1`, … */
+/**
+ * Filters in the format of EC2, `Filter.1.Name`, `Filter.1.Value.1`, …, or of RDS, `Filters.Filter.1.Name`,
+ * `Filters.Filter.1.Values.Value.1`, …
+ */
 export function filterParameters(
   filters: readonly Readonly<{ name: string; values: readonly string[] }>[],
   form: 'flat' | 'nested' = 'flat',

@@ -1,5 +1,5 @@
-// Address of the API server and credentials: from the section itself, a kubeconfig file, or the service account of this pod. Token files are read again for
-// every request, so that renewed tokens are used.
+// Address of the API server and credentials: from the section itself, a kubeconfig file, or the service account of this pod.
+// Token files are read again for every request, so that renewed tokens are used.
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { defaultHttpClientOptions, type HttpClientOptions, type TlsOptions } from '../../model/http-options.ts'

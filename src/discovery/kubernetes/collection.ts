@@ -1,4 +1,5 @@
-// Keeps an up-to-date copy of all objects of one kind: lists them once, in pages, then watches them. Source: k8s.io/client-go tools/cache.Reflector.
+// Keeps an up-to-date copy of all objects of one kind: lists them once, in pages, then watches them.
+// Source: k8s.io/client-go tools/cache.Reflector.
 //
 //   list ──all pages──▶ watch ──stream ends, connection breaks──▶ watch from the last known version
 //    ▲                    │

@@ -1,4 +1,5 @@
-// Credentials of a kubeconfig user that expire: a program prints them (`exec`), or an OpenID Connect provider issues them (`auth-provider`).
+// Credentials of a kubeconfig user that expire: a program prints them (`exec`),
+// or an OpenID Connect provider issues them (`auth-provider`).
 //
 //   request ─▶ credentials still valid? ──yes──▶ sent with them ──401──▶ credentials dropped: the next request gets new ones
 //                   └──no──▶ log in, once for all waiting requests

@@ -26,7 +26,10 @@ type Role = Ec2Discovery | EcsDiscovery | ElasticacheDiscovery | LightsailDiscov
 
 const role = oneOf(Object.keys(roles) as (keyof typeof roles)[], (name) => `unknown AWS SD role ${quote(name)}`)
 
-/** Prometheus checks neither the HTTP client nor the filters here, and missing HTTP options are false instead of having their usual defaults. */
+/**
+ * Prometheus checks neither the HTTP client nor the filters here,
+ * and missing HTTP options are false instead of having their usual defaults.
+ */
 const section = discoverySection('aws', {
   fields: {
     role: always(role),

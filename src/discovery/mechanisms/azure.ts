@@ -103,7 +103,9 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
       }
       return found
     }
-    /** Reads which machines are running, from a list of all machines of the subscription. If the request fails, the last states are kept. */
+    /**
+     * Reads which machines are running, from a list of all machines of the subscription. If the request fails, the last states are kept.
+     */
     const newStates = async (): Promise<void> => {
       try {
         const all = await pages<Machine>(`${base}/providers/Microsoft.Compute/virtualMachines`, '&statusOnly=true')

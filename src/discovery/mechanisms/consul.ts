@@ -1,4 +1,5 @@
-// Services of a Consul catalog. The server delays answers until something changes, so changes are known immediately. Source: prometheus discovery/consul.
+// Services of a Consul catalog. The server delays answers until something changes, so changes are known immediately.
+// Source: prometheus discovery/consul.
 //
 //   catalog/services ──new service──▶ health/service/NAME, requested repeatedly ──▶ the group of the service
 //          └──service removed──▶ its requests end, and its group is empty

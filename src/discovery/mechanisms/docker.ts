@@ -1,4 +1,5 @@
-// Containers of a Docker engine: a target for each published or exposed TCP port in each network. Source: prometheus discovery/moby/docker.go.
+// Containers of a Docker engine: a target for each published or exposed TCP port in each network.
+// Source: prometheus discovery/moby/docker.go.
 import { address, always, bool, duration, int, list, text } from '../../schema/schema.ts'
 import { parseGoUrl } from '../../schema/url.ts'
 import type { Labels } from '../../model/labels.ts'

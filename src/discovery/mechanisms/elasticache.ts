@@ -1,4 +1,5 @@
-// Caches of ElastiCache: serverless ones, and the nodes of clusters. Source: prometheus discovery/aws/elasticache.go; API version 2015-02-02.
+// Caches of ElastiCache: serverless ones, and the nodes of clusters.
+// Source: prometheus discovery/aws/elasticache.go; API version 2015-02-02.
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'

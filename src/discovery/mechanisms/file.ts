@@ -94,7 +94,9 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     emit(out)
   }
 
-  /** Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old watch does not report. */
+  /**
+   * Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old watch does not report.
+   */
   const watchAll = (changed: () => void): void => {
     for (const watch of watches.values()) watch.close()
     watches.clear()

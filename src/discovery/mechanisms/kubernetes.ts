@@ -2,8 +2,9 @@
 //
 //   collections (pods, services, nodes, …) ─▶ objects that refer to a changed one ─▶ their groups, which are rebuilt together
 //
-// A group may contain labels of other objects: for a pod those of its node, for an endpoint those of its pod and of the pod's deployment. So every object
-// has a list of objects that it refers to, and a change spreads from an object to all that refer to it, up to those that have targets.
+// A group may contain labels of other objects: for a pod those of its node, for an endpoint those of its pod and of the pod's deployment.
+// So every object has a list of objects that it refers to, and a change spreads from an object to all that refer to it,
+// up to those that have targets.
 import type { Labels } from '../../model/labels.ts'
 import { addTo } from '../../base/multi-map.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
@@ -69,7 +70,9 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
   const changed = new WorkQueue(clock, metrics.kubernetes.queue(role))
   /** The number of lists that have neither succeeded nor failed yet. At 0, the first groups are emitted together. */
   let waitingFor = 0
-  /** The number of unread lists by namespace, '' for the whole cluster. Groups of a namespace are only emitted when all its lists are read. */
+  /**
+   * The number of unread lists by namespace, '' for the whole cluster. Groups of a namespace are only emitted when all its lists are read.
+   */
   const unread = new Map<string, number>()
   const isKnown = (key: string): boolean => {
     const namespace = key.slice(0, Math.max(0, key.indexOf('/')))

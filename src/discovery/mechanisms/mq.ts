@@ -1,4 +1,5 @@
-// Brokers of Amazon MQ, with a target for each HTTPS endpoint, which serves metrics. Source: prometheus discovery/aws/mq.go; API version 2017-11-27.
+// Brokers of Amazon MQ, with a target for each HTTPS endpoint, which serves metrics.
+// Source: prometheus discovery/aws/mq.go; API version 2017-11-27.
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'

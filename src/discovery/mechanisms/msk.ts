@@ -1,4 +1,5 @@
-// Brokers and controllers of MSK's Kafka clusters, with a target for each endpoint. Source: prometheus discovery/aws/msk.go; API version 2018-11-14.
+// Brokers and controllers of MSK's Kafka clusters, with a target for each endpoint.
+// Source: prometheus discovery/aws/msk.go; API version 2018-11-14.
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'

@@ -1,4 +1,5 @@
-// Members of services that register in ZooKeeper: Finagle's and Aurora's serversets, Airbnb's Nerve. Nodes are watched, so changes are known immediately.
+// Members of services that register in ZooKeeper: Finagle's and Aurora's serversets, Airbnb's Nerve.
+// Nodes are watched, so changes are known immediately.
 // Source: prometheus discovery/zookeeper, util/treecache.
 //
 //   connect to the next server ─▶ read all nodes below the paths ─▶ wait for a change ─▶ read the changed nodes ─┐
@@ -173,7 +174,10 @@ function zookeeperDiscovery(
 
 const endpointOf = (fields: Fields) => ({ host: fields.text('host'), port: fields.integer('port') })
 
-/** A JSON object, read like Go's decoder: the case of names is ignored, and missing fields are empty. Throws DISCOVERY for values of another type. */
+/**
+ * A JSON object, read like Go's decoder: the case of names is ignored, and missing fields are empty.
+ * Throws DISCOVERY for values of another type.
+ */
 class Fields {
   readonly #values: ReadonlyMap<string, unknown>
   readonly #raw: Readonly<Record<string, unknown>>

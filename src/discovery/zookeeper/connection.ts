@@ -1,4 +1,5 @@
-// A read-only session with one ZooKeeper server: reads nodes, and is notified of changes. Source: zookeeper.jute, the same since version 3.4. Big-endian:
+// A read-only session with one ZooKeeper server: reads nodes, and is notified of changes.
+// Source: zookeeper.jute, the same since version 3.4. Big-endian:
 //
 //   frame: length <4b> | request: number <4b>, operation <4b>, …    answer: number <4b>, transaction <8b>, error <4b>, …
 //
@@ -50,7 +51,8 @@ export class ZookeeperConnection {
 
   /**
    * @param timeoutMs after which the server may end a silent session; the server may grant another value.
-   * @param onChange is called once after a node that was read has changed, or was created or deleted. Reading the node again requests the next notification.
+   * @param onChange is called once after a node that was read has changed, or was created or deleted.
+   *   Reading the node again requests the next notification.
    */
   static async open(
     { sockets, clock }: Readonly<{ sockets: Sockets; clock: Clock }>,

@@ -26,7 +26,9 @@ export class ZookeeperTree {
     return this.#children.has(path)
   }
 
-  /** Reads these nodes again, and all unknown nodes below them. Throws DISCOVERY or UNAVAILABLE; then the connection can't be used any more. */
+  /**
+   * Reads these nodes again, and all unknown nodes below them. Throws DISCOVERY or UNAVAILABLE; then the connection can't be used any more.
+   */
   async read(paths: Iterable<string>): Promise<Found> {
     const found = new Map<string, Uint8Array | null>()
     const turn = turns(readsMax)

@@ -1,4 +1,5 @@
-// meta.json of a block in a bucket, as Thanos writes it, and the little of it that stays in memory: a bucket may have tens of thousands of blocks.
+// meta.json of a block in a bucket, as Thanos writes it, and the little of it that stays in memory:
+// a bucket may have tens of thousands of blocks.
 // Source: thanos pkg/block/metadata/meta.go.
 import { utf8Text } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'

@@ -1,4 +1,5 @@
-// Marks beside the blocks of a bucket, as Thanos writes and reads them, and the removal of marked blocks. Source: thanos pkg/block/metadata/markers.go, pkg/block/block.go.
+// Marks beside the blocks of a bucket, as Thanos writes and reads them, and the removal of marked blocks.
+// Source: thanos pkg/block/metadata/markers.go, pkg/block/block.go.
 import { utf8Bytes } from '../../base/bytes.ts'
 import type { Logger } from '../../base/logger.ts'
 import { labelsKey, type Labels } from '../../model/labels.ts'

@@ -86,7 +86,10 @@ export class RemoteBlock {
     this.#segments = segments
   }
 
-  /** Hands all series that match and have a chunk in the closed range to `sink`, in label order. @param withChunks false: labels are enough. */
+  /**
+   * Hands all series that match and have a chunk in the closed range to `sink`, in label order.
+   * @param withChunks false: labels are enough.
+   */
   async read(
     matchers: readonly CompiledMatcher[],
     { startMs, endMs }: TimeRange,

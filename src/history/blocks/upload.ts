@@ -1,4 +1,5 @@
-// Uploads a block as Thanos does: chunks, index, and meta.json last, because readers ignore a block without this file. Source: thanos pkg/block/block.go, Upload.
+// Uploads a block as Thanos does: chunks, index, and meta.json last, because readers ignore a block without this file.
+// Source: thanos pkg/block/block.go, Upload.
 import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { labelsToObject, type Labels } from '../../model/labels.ts'

@@ -1,4 +1,5 @@
-// Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its protocol), gcs.ts, azure.ts.
+// Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its protocol), gcs.ts,
+// azure.ts.
 import type { Cancellation } from '../../base/cancel.ts'
 
 export type BucketObject = Readonly<{ key: string; sizeBytes: number }>
@@ -8,9 +9,10 @@ export type ByteRange = Readonly<{ offset: number; length: number }>
 export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, length: number) => Uint8Array }>
 
 /**
- * Objects by key; a key is a path without a leading slash. Readers see only whole objects: one that is half uploaded does not exist for them.
- * Throws PromhiveError with a message that names bucket and key: NOT_FOUND (no such object), STORAGE_FULL (no room left), CONFIG_INVALID (the credentials, or no such
- * bucket), UNAVAILABLE (no answer, or none in time). test/conformance/bucket.ts is the contract.
+ * Objects by key; a key is a path without a leading slash.
+ * Readers see only whole objects: one that is half uploaded does not exist for them.
+ * Throws PromhiveError with a message that names bucket and key: NOT_FOUND (no such object), STORAGE_FULL (no room left), CONFIG_INVALID
+ * (the credentials, or no such bucket), UNAVAILABLE (no answer, or none in time). test/conformance/bucket.ts is the contract.
  */
 export interface Bucket {
   /** For messages: `s3://name/prefix` or a directory. */

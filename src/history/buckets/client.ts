@@ -1,4 +1,5 @@
-// The HTTP client of a bucket: limits concurrent requests, retries those that may succeed later, and turns the errors of all services into the same PromhiveErrors.
+// The HTTP client of a bucket: limits concurrent requests, retries those that may succeed later,
+// and turns the errors of all services into the same PromhiveErrors.
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError, type ErrorCode } from '../../base/errors.ts'
 import type { BucketTransport } from '../../config/objstore/http.ts'

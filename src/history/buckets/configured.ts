@@ -1,4 +1,5 @@
-// The bucket that a configuration names. When the bucket refuses the credentials, the configuration is read again, because it may have new ones by now.
+// The bucket that a configuration names. When the bucket refuses the credentials, the configuration is read again,
+// because it may have new ones by now.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Bucket, BucketObject } from './bucket.ts'
 import { objstoreConfigOf, openBucket } from './open.ts'
@@ -61,7 +62,10 @@ export class ConfiguredBucket implements Bucket {
     }
   }
 
-  /** Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that failed, possibly from a concurrent request. */
+  /**
+   * Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that failed, possibly
+   * from a concurrent request.
+   */
   #isReplaced(used: Bucket, thrown: unknown): boolean {
     if (used !== this.#bucket) return true
     if (!(thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID')) return false

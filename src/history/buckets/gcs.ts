@@ -1,4 +1,5 @@
-// A bucket in Google Cloud Storage. Its XML API has the protocol of S3 with Google's tokens. Source: cloud.google.com/storage/docs/xml-api/reference-methods.
+// A bucket in Google Cloud Storage. Its XML API has the protocol of S3 with Google's tokens.
+// Source: cloud.google.com/storage/docs/xml-api/reference-methods.
 import { crc32c } from '../../base/crc32c.ts'
 import type { GcsOptions } from '../../config/objstore/clouds.ts'
 import { googleLogin } from '../../cloud/google.ts'

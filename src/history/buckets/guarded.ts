@@ -1,4 +1,5 @@
-// Counts the requests to a bucket. After a failure, further requests fail at once for a while, so that not every query waits for a bucket that does not answer.
+// Counts the requests to a bucket. After a failure, further requests fail at once for a while,
+// so that not every query waits for a bucket that does not answer.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Bucket, BucketObject } from './bucket.ts'

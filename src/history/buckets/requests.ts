@@ -89,8 +89,8 @@ export function errorIn({ body }: HttpResponse): { code: string; message: string
 }
 
 /**
- * Waits for the request that completes an upload in parts. If its response was lost, the retry finds no such upload any more: then the object itself shows
- * whether it succeeded.
+ * Waits for the request that completes an upload in parts. If its response was lost, the retry finds no such upload any more: then the
+ * object itself shows whether it succeeded.
  */
 export async function completed(completing: Promise<unknown>, bucket: Bucket, { key, sizeBytes }: BucketObject): Promise<void> {
   try {

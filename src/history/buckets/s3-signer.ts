@@ -1,4 +1,5 @@
-// Signs the requests to an S3 bucket, and learns from error responses what a signature depends on: the bucket's region, the service's time, and when credentials expire.
+// Signs the requests to an S3 bucket, and learns from error responses what a signature depends on: the bucket's region, the service's time,
+// and when credentials expire.
 import { awsDomain } from '../../base/aws-domain.ts'
 import { hexOf, hmacSha1, sha256 } from '../../base/digests.ts'
 import { signRequest, unsignedPayload, type AwsCredentials } from '../../base/sigv4.ts'

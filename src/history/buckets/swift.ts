@@ -73,8 +73,9 @@ export class SwiftBucket implements Bucket {
   }
 
   /**
-   * Ceph lists a static large object with the size of its manifest, and all servers list a dynamic one as empty. So the size of an object that may be a manifest is
-   * requested, once for each version. Descriptions and marks of blocks are never large. Null if the object is gone.
+   * Ceph lists a static large object with the size of its manifest, and all servers list a dynamic one as empty.
+   * So the size of an object that may be a manifest is requested, once for each version. Descriptions and marks of blocks are never large.
+   * Null if the object is gone.
    */
   async #sizeOf({ name: key, bytes = 0, hash, last_modified: modified, slo_etag }: Listed, signal?: Cancellation): Promise<number | null> {
     if (bytes > manifestBytesMax || slo_etag !== undefined || key.endsWith('.json')) return bytes

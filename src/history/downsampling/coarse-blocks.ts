@@ -19,7 +19,10 @@ type Series = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
 /** Series written between two yields. */
 const seriesPerStep = 64
 
-/** Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the finer block. Null if no sample is a number. */
+/**
+ * Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the finer block.
+ * Null if no sample is a number.
+ */
 export function downsampleBlock(
   disk: Disk,
   parent: string,

@@ -1,4 +1,5 @@
-// Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the counter's true last value, with the same timestamp.
+// Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the counter's true last
+// value, with the same timestamp.
 import type { SampleColumns } from '../../model/samples.ts'
 
 /**

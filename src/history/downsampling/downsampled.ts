@@ -1,9 +1,10 @@
-// Chunks of downsampled blocks. Each point stands for a window of 5 minutes or an hour, and lies at the window's last millisecond. Source: thanos
-// pkg/compact/downsample/aggr.go and downsample.go.
+// Chunks of downsampled blocks. Each point stands for a window of 5 minutes or an hour, and lies at the window's last millisecond.
+// Source: thanos pkg/compact/downsample/aggr.go and downsample.go.
 //
 //   ┌ for count, sum, min, max, counter: length <uvarint> │ encoding <u8> │ data ┐      length 0: this part is missing, without encoding and data
 //
-// The counter adds up growth over resets. It begins with the first true value, and its last point is followed by the last true value, with the same timestamp.
+// The counter adds up growth over resets. It begins with the first true value, and its last point is followed by the last true value,
+// with the same timestamp.
 // This gives the growth up to the next chunk.
 import { PromhiveError } from '../../base/errors.ts'
 import { divide } from '../../model/histogram-arithmetic.ts'

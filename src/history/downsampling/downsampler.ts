@@ -1,7 +1,8 @@
 // Downsamples one series, from samples or from finer points. downsampled.ts describes the chunks. Source: thanos
 // pkg/compact/downsample/downsample.go.
 //
-// The growth of a float counter between two chunks is known, because each chunk has its first and last true value. So finer points are merged only as whole chunks.
+// The growth of a float counter between two chunks is known, because each chunk has its first and last true value.
+// So finer points are merged only as whole chunks.
 // A native histogram has no such values; there a chunk ends where its counter is reset.
 import { assert } from '../../base/assert.ts'
 import { ByteWriter } from '../../base/bytes.ts'
@@ -139,7 +140,9 @@ export class Downsampler {
     this.#histograms = null
   }
 
-  /** Ends the chunk. Later samples may be in the same window, so the last point gets the time of its newest sample, not the window's end. */
+  /**
+   * Ends the chunk. Later samples may be in the same window, so the last point gets the time of its newest sample, not the window's end.
+   */
   #cut(): void {
     this.#close(Math.min(this.#endMs, this.#lastMs))
     this.#endMs = -Infinity

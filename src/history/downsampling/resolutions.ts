@@ -1,5 +1,5 @@
-// Decides which blocks of a server are due for downsampling, and which are older than the retention of their resolution. Source: thanos cmd/thanos/downsample.go,
-// pkg/compact/retention.go.
+// Decides which blocks of a server are due for downsampling, and which are older than the retention of their resolution.
+// Source: thanos cmd/thanos/downsample.go, pkg/compact/retention.go.
 //
 //   samples ─ when their two days are over ─▶ 5 minutes ─ when their two weeks are over ─▶ 1 hour
 //

@@ -1,11 +1,14 @@
-// Downsampled points lie far apart: with one point an hour, most steps of a query that looks back five minutes would find no point, and no rate would find two. So each step
-// gets points of its own: the mean of the last whole window, as Thanos shows it, or a counter that grows evenly from point to point. This avoids gaps in graphs that are
-// zoomed in.
+// Downsampled points lie far apart: with one point an hour, most steps of a query that looks back five minutes would find no point, and no
+// rate would find two. So each step gets points of its own: the mean of the last whole window, as Thanos shows it, or a counter that grows
+// evenly from point to point. This avoids gaps in graphs that are zoomed in.
 import { SampleColumns } from '../../model/samples.ts'
 import { joinCounters } from './counters.ts'
 import type { LookedAt } from '../thinning.ts'
 
-/** Replaces downsampled points, each of which stands for the `resolutionMs` before it, if the query's look-back window is shorter than two such spans. */
+/**
+ * Replaces downsampled points, each of which stands for the `resolutionMs` before it,
+ * if the query's look-back window is shorter than two such spans.
+ */
 export function spread(columns: SampleColumns, lookedAt: LookedAt, resolutionMs: number, isCounter: boolean): void {
   if (columns.length === 0 || columns.histograms !== null || lookedAt.windowMs >= resolutionMs * 2) return
   const points = new SampleColumns(columns.length)
@@ -47,7 +50,10 @@ export function spread(columns: SampleColumns, lookedAt: LookedAt, resolutionMs:
   columns.push(endMs, lastValue)
 }
 
-/** Times of the new points, ascending, in a closed range: each step if the query reads only the newest sample, else two times in each window. */
+/**
+ * Times of the new points, ascending, in a closed range: each step if the query reads only the newest sample,
+ * else two times in each window.
+ */
 function* timesLookedAt({ firstMs, stepMs, steps, windowMs, newestOnly }: LookedAt, fromMs: number, toMs: number): Generator<number> {
   const count = stepMs === 0 ? 1 : steps
   const half = Math.max(1, Math.floor(windowMs / 2))

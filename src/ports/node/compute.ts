@@ -17,7 +17,10 @@ export type NodeComputeOptions = Readonly<{
   threads?: readonly Worker[]
 }>
 
-/** The first message to a thread: the programs of the thread and the worker, both built (.cjs) or sources, and the directory of the compile cache. The worker's setup follows. */
+/**
+ * The first message to a thread: the programs of the thread and the worker, both built (.cjs) or sources, and the directory of the compile
+ * cache. The worker's setup follows.
+ */
 export type WorkerStart = Readonly<{ thread: string; module: string; port: MessagePort; codeCache: string | undefined }>
 /** Messages from the thread on its parent port. All others use the worker's own port. */
 export type WorkerNotice =

@@ -1,4 +1,5 @@
-// The file system of the machine, with node:fs. Reads and writes block the thread, except for those of the log, which use libuv's thread pool.
+// The file system of the machine, with node:fs.
+// Reads and writes block the thread, except for those of the log, which use libuv's thread pool.
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
@@ -183,7 +184,9 @@ function errnoOf(thrown: unknown): string {
   return thrown instanceof Error && 'code' in thrown ? String(thrown.code) : ''
 }
 
-/** Makes an error from one of Node, such as `ENOENT: no such file or directory, open '/x'`, with the text of the C library in the middle. */
+/**
+ * Makes an error from one of Node, such as `ENOENT: no such file or directory, open '/x'`, with the text of the C library in the middle.
+ */
 export function diskError(verb: string, path: string, thrown: unknown): PromhiveError {
   if (thrown instanceof PromhiveError) return thrown
   const errno = errnoOf(thrown)

@@ -3,21 +3,26 @@ const v8Major = parseInt(process.versions.v8, 10)
 
 // Flags of V8 for a process that moves much data and keeps much, each with its default value
 const flags = /** @type {const} */ ([
-  // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every 64 MiB of them. The older V8 of Node 22 lacks it
+  // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every 64 MiB of them.
+  // The older V8 of Node 22 lacks it
   ...(v8Major >= 13 ? [['--external-memory-accounted-in-global-limit', '--no-external-memory-accounted-in-global-limit']] : []),
-  // After a burst, the main thread frees memory later, and with a single collection. By default, V8 begins after eight seconds to mark all living objects twice,
-  // which costs as much as ten seconds of scraping
+  // After a burst, the main thread frees memory later, and with a single collection.
+  // By default, V8 begins after eight seconds to mark all living objects twice, which costs as much as ten seconds of scraping
   ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=8000'],
   ['--memory-reducer-gc-count=1', '--memory-reducer-gc-count=2'],
 ])
-/** For a process that should stay small: the space for young objects does not grow any more, and the heap is collected whenever it has grown by half. */
+/**
+ * For a process that should stay small: the space for young objects does not grow any more,
+ * and the heap is collected whenever it has grown by half.
+ */
 const smallFlags = /** @type {const} */ ([
   ['--semi-space-growth-factor=1', '--semi-space-growth-factor=2'],
   ['--heap-growing-percent=50', '--heap-growing-percent=0'],
 ])
 /**
- * For a process that also does little work. V8's larger optimizing compiler takes 4 MB of code, and up to 10 MB for each run. The smaller compiler takes a few megabytes for each
- * function that is being optimized, and there are many of them when the first work arrives. With these flags, only functions that are called very often are optimized.
+ * For a process that also does little work. V8's larger optimizing compiler takes 4 MB of code, and up to 10 MB for each run.
+ * The smaller compiler takes a few megabytes for each function that is being optimized, and there are many of them when the first work
+ * arrives. With these flags, only functions that are called very often are optimized.
  */
 const lightFlags = /** @type {const} */ ([
   ['--no-turbofan', '--turbofan'],
@@ -28,16 +33,16 @@ let isLight = false
 const v8 = () => process.getBuiltinModule('node:v8')
 
 /**
- * To be called before threads are started. Threads do not free memory after a burst, such as their start. For a storage worker, the next snapshot makes V8 collect the heap
- * anyway. This flag does not affect whether V8 accepts compiled code.
+ * To be called before threads are started. Threads do not free memory after a burst, such as their start.
+ * For a storage worker, the next snapshot makes V8 collect the heap anyway. This flag does not affect whether V8 accepts compiled code.
  */
 export function setThreadFlags() {
   v8().setFlagsFromString('--no-memory-reducer')
 }
 
 /**
- * To be called when the program has been loaded. V8 accepts compiled code, even that of Node's own modules, only with the flags with which it was compiled. A
- * thread that starts with other flags takes three times as long.
+ * To be called when the program has been loaded. V8 accepts compiled code, even that of Node's own modules, only with the flags with which
+ * it was compiled. A thread that starts with other flags takes three times as long.
  */
 export function setHeapFlags() {
   for (const [flag] of flags) v8().setFlagsFromString(flag)
@@ -55,7 +60,8 @@ export function setLightFlags() {
 }
 
 /**
- * Runs a task without the flags of a light process, so that V8 accepts compiled code. Other processes set their flags later, and must not change them here, because flags apply to all threads.
+ * Runs a task without the flags of a light process, so that V8 accepts compiled code.
+ * Other processes set their flags later, and must not change them here, because flags apply to all threads.
  * @template T
  * @param {() => T} task
  * @returns {T}
@@ -65,8 +71,8 @@ export function withoutLightFlags(task) {
 }
 
 /**
- * Runs a task with V8's default flags. Asks V8 which flags are set, because a built program has a copy of this file, which does not know what was set through
- * the original.
+ * Runs a task with V8's default flags. Asks V8 which flags are set, because a built program has a copy of this file, which does not know
+ * what was set through the original.
  * @template T
  * @param {() => T} task
  * @returns {T}

@@ -1,10 +1,12 @@
-// Loads the CommonJS files that `npm run build` has made, each with the code that V8 has compiled from it. Node's own compile cache only has functions that V8 compiles
-// immediately. Most functions are compiled when they are first called, so with that cache every start would have to compile them again, which takes most of its time.
+// Loads the CommonJS files that `npm run build` has made, each with the code that V8 has compiled from it.
+// Node's own compile cache only has functions that V8 compiles immediately. Most functions are compiled when they are first called, so with
+// that cache every start would have to compile them again, which takes most of its time.
 //
 //   x.cjs.code   CRC-32 of x.cjs u32 │ CRC-32 of the rest u32 │ compiled code of x.cjs
 //
-// If there is no usable code (because it is missing, or was compiled by another version of Node or for another processor), a thread stores its own when it has run for a
-// while, or ends. The build ends with such runs, which recover a snapshot and a log (src/cli/build/compile.ts).
+// If there is no usable code (because it is missing, or was compiled by another version of Node or for another processor), a thread stores
+// its own when it has run for a while, or ends. The build ends with such runs, which recover a snapshot and a log
+// (src/cli/build/compile.ts).
 import { withoutHeapFlags, withoutLightFlags } from './heap-flags.js'
 
 const { closeSync, existsSync, fstatSync, fsyncSync, openSync, readSync, renameSync, writeSync } = process.getBuiltinModule('node:fs')
@@ -45,8 +47,9 @@ function load(url) {
   const made = { exports: {} }
   loaded.set(url, made)
   script.runInThisContext()(made.exports, requireFrom(url), made, path)
-  // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks them up for every call, even in
-  // a loop over samples. An object that has been used as a prototype gets a fixed shape again, so that V8 can inline the calls
+  // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks them up for every
+  // call, even in a loop over samples. An object that has been used as a prototype gets a fixed shape again,
+  // so that V8 can inline the calls
   Object.create(made.exports)
   return made.exports
 }

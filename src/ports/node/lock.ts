@@ -1,16 +1,17 @@
-// Locks a data directory. Node has no flock, but it includes SQLite, which takes a kernel lock (fcntl) on the file that it opens. This lock ends with the process, however that
-// ends. No process ids have to be checked, which would be wrong after a reboot and between containers that share a volume. Of two processes that start at the same time, one gets
-// the lock. The file stays empty, because SQLite never writes to it.
+// Locks a data directory. Node has no flock, but it includes SQLite, which takes a kernel lock (fcntl) on the file that it opens.
+// This lock ends with the process, however that ends. No process ids have to be checked, which would be wrong after a reboot and between
+// containers that share a volume. Of two processes that start at the same time, one gets the lock.
+// The file stays empty, because SQLite never writes to it.
 //
-// Like in Prometheus, the file is removed when the lock is released, so a file that exists at the start shows that the last run did not end in order. Nobody must keep a lock on a
-// file that was removed meanwhile. So the identity of the file is compared before opening and after locking. A file with the same name is always a new one, so if the identity is the
-// same, other processes will open the locked file.
+// Like in Prometheus, the file is removed when the lock is released, so a file that exists at the start shows that the last run did not end
+// in order. Nobody must keep a lock on a file that was removed meanwhile. So the identity of the file is compared before opening and after
+// locking. A file with the same name is always a new one, so if the identity is the same, other processes will open the locked file.
 //
-// A Prometheus on the same directory has a BSD lock (flock) on the same file, which Linux shows in /proc/locks. To prevent a Prometheus from starting, such a lock is needed
-// too. It belongs to the open file and not to a process. So a child process takes it on an inherited descriptor (util-linux' `flock -n 3`) and ends; the lock remains until this
-// process closes the file. The start continues meanwhile.
-// POSIX locks are released when the process closes any descriptor of the file. So no other code in this process may open the file, and the descriptor of the
-// BSD lock is closed after that of SQLite.
+// A Prometheus on the same directory has a BSD lock (flock) on the same file, which Linux shows in /proc/locks. To prevent a Prometheus
+// from starting, such a lock is needed too. It belongs to the open file and not to a process. So a child process takes it on an inherited
+// descriptor (util-linux' `flock -n 3`) and ends; the lock remains until this process closes the file. The start continues meanwhile.
+// POSIX locks are released when the process closes any descriptor of the file. So no other code in this process may open the file, and the
+// descriptor of the BSD lock is closed after that of SQLite.
 import * as fs from 'node:fs'
 import type * as Sqlite from 'node:sqlite'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -21,7 +22,9 @@ const sqliteBusy = 5
 const sqliteNotDatabase = 26
 const sqliteCorrupt = 11
 
-/** @throws PromhiveError UNAVAILABLE if another process, or another lock of this one, has the file; INTERNAL if the file cannot be created. */
+/**
+ * @throws PromhiveError UNAVAILABLE if another process, or another lock of this one, has the file; INTERNAL if the file cannot be created.
+ */
 export function lockFile(path: string): DiskLock {
   // Not imported statically, because other adapters must also load on a Node without SQLite
   const sqlite = loadSqlite()
@@ -84,7 +87,10 @@ function release(path: string, lock: Held): void {
 /** Time limit for `flock`, which usually takes some milliseconds. */
 const settleMs = 10_000
 
-/** Rejects if a Prometheus has the lock. If `flock` is not installed, or on other systems, no lock is taken, and a Prometheus is not prevented from starting. */
+/**
+ * Rejects if a Prometheus has the lock. If `flock` is not installed, or on other systems, no lock is taken,
+ * and a Prometheus is not prevented from starting.
+ */
 function lockAsPrometheus(path: string, file: number): Promise<void> {
   if (process.platform !== 'linux') return Promise.resolve()
   // Loaded only if a lock is needed, because storage workers have disks too, and never need it

@@ -1,7 +1,8 @@
 // Writes log lines like Prometheus 3 (Go's slog handlers):
 //   logfmt  time=2026-01-01T00:00:00.000Z level=INFO source=serve.ts:42 msg="Server is ready" component=web
 //   json    {"time":"2026-01-01T00:00:00Z","level":"INFO","source":"serve.ts:42","msg":"Server is ready","component":"web"}
-// Lines of one turn of the event loop are written together, synchronously. Errors are written at once, and remaining lines at the end of the process.
+// Lines of one turn of the event loop are written together, synchronously.
+// Errors are written at once, and remaining lines at the end of the process.
 import { writeSync } from 'node:fs'
 import type { Logger } from '../../base/logger.ts'
 

@@ -1,10 +1,11 @@
-// Detects work that blocks the event loop of the main thread, and for how long. Queries in URLs are not logged, because they may have secrets.
+// Detects work that blocks the event loop of the main thread, and for how long.
+// Queries in URLs are not logged, because they may have secrets.
 //
 //   turn of the loop:  note('request', '/api/v1/query') ── 2 ms ── note('scrape', 'http://a:9100') ── 300 ms ── end of the turn
 //                                                                    └▶ counted under 'scrape', and logged with the target
 //
-// Code that begins work names it (src/base/work.ts). The first name in a turn of the event loop schedules a call at the end of the turn, before the loop waits again, so that an
-// idle process does not wake up for this. Each name costs one look at the clock.
+// Code that begins work names it (src/base/work.ts). The first name in a turn of the event loop schedules a call at the end of the turn,
+// before the loop waits again, so that an idle process does not wake up for this. Each name costs one look at the clock.
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { onWork } from '../../base/work.ts'
@@ -13,10 +14,16 @@ import { onWork } from '../../base/work.ts'
 const heldMsMin = 10
 /** Work is logged if it takes at least this long; then how often the same kind is logged. */
 const loggedMsMin = 200
-/** If the thread used little CPU time, because it waited for a disk or the machine was busy, work is logged only if it takes at least this long. */
+/**
+ * If the thread used little CPU time, because it waited for a disk or the machine was busy,
+ * work is logged only if it takes at least this long.
+ */
 const idleMsMin = 1_000
 const logEveryMs = 10_000
-/** Maximum age of the measured CPU time when work begins. So up to this much too much may be attributed to the work, but never more than its duration. */
+/**
+ * Maximum age of the measured CPU time when work begins.
+ * So up to this much too much may be attributed to the work, but never more than its duration.
+ */
 const cpuEveryMs = 50
 
 type Held = { times: number; ms: number; cpuMs: number; longestMs: number; longestCpuMs: number; loggedAtMs: number }
@@ -30,7 +37,10 @@ export class LoopWatch {
   #kind = ''
   #detail = ''
   #sinceMs = 0
-  /** CPU time of the thread at the last measurement, which is the most expensive part here. It distinguishes long work from an overloaded machine. */
+  /**
+   * CPU time of the thread at the last measurement, which is the most expensive part here.
+   * It distinguishes long work from an overloaded machine.
+   */
   #cpuSinceMs = 0
   #cpuAskedMs = -Infinity
 

@@ -79,7 +79,10 @@ async function write(mail: OutgoingMail, { MimeNode }: Library): Promise<Buffer>
   return root.build()
 }
 
-/** Whether a header needs no encoding. The library encodes text with a quotation mark, which is not necessary, and filters for `[FIRING` would fail. */
+/**
+ * Whether a header needs no encoding. The library encodes text with a quotation mark, which is not necessary,
+ * and filters for `[FIRING` would fail.
+ */
 function isPlain(name: string, value: string): boolean {
   const isText = !/^(from|sender|to|cc|bcc|reply-to|date|references|content-.*)$/i.test(name)
   return isText && /^[\x20-\x7e]+$/.test(value) && !value.includes('=?')

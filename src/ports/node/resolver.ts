@@ -1,4 +1,5 @@
-// Looks up DNS records with Node's resolver (c-ares), which repeats a question over TCP if the answer was cut off. Search domains are added here.
+// Looks up DNS records with Node's resolver (c-ares), which repeats a question over TCP if the answer was cut off.
+// Search domains are added here.
 // Source of the order of names: resolv.conf(5), prometheus discovery/dns.
 import type { Resolver as AresResolver } from 'node:dns/promises'
 import { readFileSync, statSync } from 'node:fs'

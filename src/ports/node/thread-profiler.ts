@@ -100,7 +100,10 @@ function functionOf({ functionName, url, lineNumber, columnNumber }: Runtime.Cal
   return { name: functionName, url: place?.path ?? url, line: place?.line ?? lineNumber + 1 }
 }
 
-/** A node of V8's heap profile, including members that are missing in the inspector's types. Each sample stands for the half mebibyte of allocations around it. */
+/**
+ * A node of V8's heap profile, including members that are missing in the inspector's types.
+ * Each sample stands for the half mebibyte of allocations around it.
+ */
 type HeapNode = Pick<V8Heap.SamplingHeapProfileNode, 'callFrame' | 'selfSize'> & Readonly<{ id: number; children: readonly HeapNode[] }>
 type HeapProfile = Readonly<{ head: HeapNode; samples: readonly Readonly<{ nodeId: number }>[] }>
 

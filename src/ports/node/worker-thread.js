@@ -1,5 +1,7 @@
-// The first module of a worker's thread. It is plain JavaScript, because types of uncached modules would have to be stripped first (see src/cli/program.js).
-// The thread may be started before its program is known. The first message names the program (WorkerStart in compute.ts), and the second is the worker's setup.
+// The first module of a worker's thread. It is plain JavaScript,
+// because types of uncached modules would have to be stripped first (see src/cli/program.js).
+// The thread may be started before its program is known.
+// The first message names the program (WorkerStart in compute.ts), and the second is the worker's setup.
 import { detachFirstBuffer } from './detached-buffers.js'
 import { loadProgram } from './load-built.js'
 

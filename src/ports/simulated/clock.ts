@@ -1,5 +1,5 @@
-// Virtual time. Nothing happens until `advance`. Timers then run in the order of their times, or of their creation if the times are equal. After each timer, all promises that
-// can settle have settled.
+// Virtual time. Nothing happens until `advance`. Timers then run in the order of their times, or of their creation if the times are equal.
+// After each timer, all promises that can settle have settled.
 import type { Clock, Timer } from '../clock.ts'
 import { afterPromises, nextTurn } from '../node/turn.ts'
 
@@ -20,7 +20,8 @@ type Waiting = { dueMs: number; order: number; task: () => void }
 
 /**
  * @param startMs initial time of the wall clock, in milliseconds since the epoch.
- * @param settle lets promises settle. `promisesOnly` is faster, for simulations that do not use message ports, immediates or other features of the event loop.
+ * @param settle lets promises settle. `promisesOnly` is faster, for simulations that do not use message ports,
+ *   immediates or other features of the event loop.
  */
 export function simulatedClock(startMs = 0, settle: () => Promise<void> = twoTurns): SimulatedClock {
   let elapsedMs = 0

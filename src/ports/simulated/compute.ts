@@ -1,4 +1,5 @@
-// Runs storage workers inline, in the same thread. Messages are cloned and transferred as between threads. They arrive in order, later but in the same turn of the event loop.
+// Runs storage workers inline, in the same thread. Messages are cloned and transferred as between threads.
+// They arrive in order, later but in the same turn of the event loop.
 import { PromhiveError, messageOf } from '../../base/errors.ts'
 import type { Compute, WorkerPort } from '../compute.ts'
 

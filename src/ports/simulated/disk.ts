@@ -13,7 +13,10 @@ import type { Disk, DiskFile, DiskLock, FileStat } from '../disk.ts'
 export interface SimulatedDisk extends Disk {
   /** Number of operations so far that change data or make it durable. */
   readonly operations: number
-  /** Stops the machine before operation number `at` takes effect (or in the middle of a write). From then on, everything throws until `crash`. */
+  /**
+   * Stops the machine before operation number `at` takes effect (or in the middle of a write).
+   * From then on, everything throws until `crash`.
+   */
   stopAt(at: number): void
   /** Loses data that was not durable, drawn from the seed, and restarts. Open files and locks are gone. */
   crash(): void

@@ -1,4 +1,5 @@
-// A virtual network for streams and datagrams between machines. Delays, losses, broken connections and one-way partitions are drawn from a seed.
+// A virtual network for streams and datagrams between machines.
+// Delays, losses, broken connections and one-way partitions are drawn from a seed.
 // Time comes from the injected clock. With a simulated clock, the test has to advance it.
 //
 //   datagram ─▶ lost, cut, or delivered after a delay of its own: packets may overtake each other, and some arrive twice

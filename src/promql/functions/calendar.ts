@@ -37,8 +37,8 @@ const daysBefore = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334]
 const daysIn = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
 
 /**
- * Results for NaN, infinities and seconds beyond 64 bits. Go converts all of them to the smallest int64, from which its calendar wraps around. The numbers are meaningless,
- * but the same as in Prometheus.
+ * Results for NaN, infinities and seconds beyond 64 bits. Go converts all of them to the smallest int64, from which its calendar wraps
+ * around. The numbers are meaningless, but the same as in Prometheus.
  */
 export const calendarBeyond: Readonly<Record<string, number>> = {
   year: 292277026596,

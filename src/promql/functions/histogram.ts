@@ -1,5 +1,5 @@
-// histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms, or both. The buckets of each classic histogram are
-// found once, and then only their counts are collected at each step. Source: prometheus promql/functions.go.
+// histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms, or both. The buckets
+// of each classic histogram are found once, and then only their counts are collected at each step. Source: prometheus promql/functions.go.
 import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../model/labels.ts'
 import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
 import type { Annotations } from '../annotations.ts'

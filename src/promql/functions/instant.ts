@@ -226,8 +226,9 @@ export function absentSteps(input: Vector, matchers: readonly Matcher[], budget:
 }
 
 /**
- * The labels that a selector demands by a single `=` matcher. A further matcher for the same label removes it again. By then, Prometheus' storage has moved matchers that only
- * exclude series to the end. Source: prometheus tsdb/querier.go (PostingsForMatchers), promql/functions.go.
+ * The labels that a selector demands by a single `=` matcher. A further matcher for the same label removes it again.
+ * By then, Prometheus' storage has moved matchers that only exclude series to the end.
+ * Source: prometheus tsdb/querier.go (PostingsForMatchers), promql/functions.go.
  */
 function absentLabels(matchers: readonly Matcher[]): Labels {
   let labels: Labels = []
@@ -275,7 +276,10 @@ export function labelReplace(input: Vector, [dst, replacement, src, pattern]: re
   return mayBeEqual ? mergeDuplicates(out, context.budget) : out
 }
 
-/** Results of label_replace by label value, null if the pattern does not match. Kept for later queries, because matching takes most of the time of the function. */
+/**
+ * Results of label_replace by label value, null if the pattern does not match.
+ * Kept for later queries, because matching takes most of the time of the function.
+ */
 const replacements = new Map<string, Map<string, string | null>>()
 const replacementsMax = 32
 const replacedValuesMax = 4096

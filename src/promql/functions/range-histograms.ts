@@ -208,7 +208,10 @@ export function interpolatedHistogram(
   return difference === null ? null : noted(add(multiply(difference, fraction), h1), 'addition', noting)
 }
 
-/** rate, increase and delta of anchored and smoothed ranges; extendedGrowth does the same for floats. [a, b) includes samples outside of (startMs, endMs]. */
+/**
+ * rate, increase and delta of anchored and smoothed ranges; extendedGrowth does the same for floats. [a,
+ * b) includes samples outside of (startMs, endMs].
+ */
 export function extendedHistogramGrowth(
   series: HistogramSeries,
   a: number,

@@ -1,5 +1,5 @@
-// Range functions, which make one row from one series. Kernels compute the floats of all windows of a series at once. A series with histograms has its floats computed in
-// the same way, and then each window with histograms by itself.
+// Range functions, which make one row from one series. Kernels compute the floats of all windows of a series at once.
+// A series with histograms has its floats computed in the same way, and then each window with histograms by itself.
 import { weightedOverTime, type WeightedResult } from '../../kernels/weighted.ts'
 import { countEvents, extendedGrowth, extrapolatedGrowth, growthWithStarts, instantGrowth, startedAnew } from '../../kernels/counter.ts'
 import {
@@ -57,7 +57,10 @@ const partWork = 1 << 16
 
 type Kernel = (frame: WindowFrame, from: number, to: number) => void
 
-/** Functions over windows of floats. Those that need more than the samples in the window (rate, resets, changes and others) are in RangeRunner.#kernel. */
+/**
+ * Functions over windows of floats. Those that need more than the samples in the window (rate, resets,
+ * changes and others) are in RangeRunner.#kernel.
+ */
 const kernels: Readonly<Record<string, Kernel>> = {
   absent_over_time: presentOverTime,
   avg_over_time: (frame, from, to) => sumOverTime(frame, from, to, true),
@@ -107,7 +110,10 @@ export class RangeRunner {
   #hLo = new Uint32Array(0)
   #hHi = new Uint32Array(0)
   #sizes = new Float64Array(0)
-  /** For each step, the number of samples in its windows; then the number that the previous step did not have. Histograms count by their size. */
+  /**
+   * For each step, the number of samples in its windows; then the number that the previous step did not have.
+   * Histograms count by their size.
+   */
   readonly samples: Float64Array
   readonly read: Float64Array
   constructor(
@@ -184,7 +190,10 @@ export class RangeRunner {
     }
   }
 
-  /** Evaluates a series that has only floats. @param uncounted the number of samples that others stand for; then there is only one window. */
+  /**
+   * Evaluates a series that has only floats.
+   * @param uncounted the number of samples that others stand for; then there is only one window.
+   */
   #floats(labels: Labels, uncounted: number): null {
     const { steps, lo, hi } = this.#frame
     let most = 0
@@ -250,7 +259,10 @@ export class RangeRunner {
     }
   }
 
-  /** resets and changes of an anchored range begin with the last sample at or before its start. A range without samples of its own has no result. */
+  /**
+   * resets and changes of an anchored range begin with the last sample at or before its start.
+   * A range without samples of its own has no result.
+   */
   #anchor(from: number, to: number): void {
     const { times, lo, hi } = this.#frame
     const { rangeMs } = this.#call

@@ -1,10 +1,14 @@
-// The functions of PromQL, with one line for each: arguments and result, whether a flag is needed, and what planner and evaluator must know.
+// The functions of PromQL, with one line for each: arguments and result, whether a flag is needed,
+// and what planner and evaluator must know.
 
 import type { ValueType } from '../ast.ts'
 
 /** Properties that only some functions have. Undefined means false. */
 type Traits = Readonly<{
-  /** Undefined or 0: exactly the listed arguments. n > 0: the last argument is optional and may be repeated up to n times. −1: any number of times, including none. */
+  /**
+   * Undefined or 0: exactly the listed arguments. n > 0: the last argument is optional and may be repeated up to n times. −1:
+   * any number of times, including none.
+   */
   variadic?: number
   /** Needs --enable-feature=promql-experimental-functions. */
   experimental?: true

@@ -39,7 +39,8 @@ import {
 export type Grid = Readonly<{ startMs: number; stepMs: number; steps: number }>
 
 /**
- * How the value of a step is made from samples: the newest value within the lookback, its time or start time in seconds, or an interpolated value.
+ * How the value of a step is made from samples: the newest value within the lookback, its time or start time in seconds,
+ * or an interpolated value.
  * `info`: the time, but histograms stay, so that info() can refuse them.
  */
 export type LookbackMode = 'value' | 'time' | 'startTime' | 'smoothed' | 'info'

@@ -87,7 +87,10 @@ function concatenate(steps: number, vectors: readonly Vector[], budget: Budget):
   return out
 }
 
-/** The groups of all parts in the order of their oldest series, which is the order in which Prometheus finds them; null if they are in this order. */
+/**
+ * The groups of all parts in the order of their oldest series, which is the order in which Prometheus finds them;
+ * null if they are in this order.
+ */
 export function groupOrder(parts: readonly PartialAggregate[]): number[] | null {
   return creationOrder(parts.map(({ labels, createdUs }) => ({ length: labels.length, createdUs })))
 }

@@ -1,5 +1,5 @@
-// Divides the text of a query into tokens. The meaning of a character depends on whether it is outside of all braces and brackets, in braces (where all words are label names),
-// or in brackets (which have only durations and arithmetic on them).
+// Divides the text of a query into tokens. The meaning of a character depends on whether it is outside of all braces and brackets, in
+// braces (where all words are label names), or in brackets (which have only durations and arithmetic on them).
 
 import { quote } from '../../model/labels.ts'
 import { describeCodePoint, quoteChar } from './string.ts'
@@ -20,8 +20,8 @@ export class Lexer {
   #inBrackets = false
   #sawColon = false
   /**
-   * True once a duration was seen in brackets. Prometheus never resets this, so that `[:` in a second range is reported by the parser. Here, `step()`
-   * and similar words count as durations too, so that `[step():]` can be read.
+   * True once a duration was seen in brackets. Prometheus never resets this, so that `[:` in a second range is reported by the parser.
+   * Here, `step()` and similar words count as durations too, so that `[step():]` can be read.
    */
   #sawDuration = false
   #last: Token | null = null
@@ -310,7 +310,10 @@ export class Lexer {
     return this.#at > from && !isAlphaNumeric(text[this.#at])
   }
 
-  /** Checks the character after an exponent or underscore: it must not be the end or one of `._eE`. A wrong character is taken for the message. */
+  /**
+   * Checks the character after an exponent or underscore: it must not be the end or one of `._eE`.
+   * A wrong character is taken for the message.
+   */
   #digitMayFollow(): boolean {
     const c = this.text[this.#at]
     if (c === undefined || !'._eE'.includes(c)) return c !== undefined

@@ -30,7 +30,10 @@ export type Keyword =
   | (typeof modifierWords)[number]
   | `${(typeof preprocessorWords)[number]}()`
 
-/** Keywords in lower case. They are recognized in upper case too. The kinds of preprocessors end in `()`, because `end` is used for the end of the text. */
+/**
+ * Keywords in lower case. They are recognized in upper case too.
+ * The kinds of preprocessors end in `()`, because `end` is used for the end of the text.
+ */
 export const keywords: ReadonlyMap<string, Keyword> = new Map<string, Keyword>([
   ...[...operatorWords, ...aggregateWords, ...modifierWords].map((word) => [word, word] as const),
   ...preprocessorWords.map((word) => [word, `${word}()`] as const),
@@ -61,7 +64,10 @@ function isKeyword(kind: TokenKind): kind is Keyword {
   return aggregates.has(kind) || modifiers.has(kind) || preprocessors.has(kind) || (operatorWords as readonly string[]).includes(kind)
 }
 
-/** The name of a token in error messages: `identifier "foo"`, `<op:+>`, `"("`, `end of input`. @see prometheus/promql/parser/lex.go Item.desc */
+/**
+ * The name of a token in error messages: `identifier "foo"`, `<op:+>`, `"("`, `end of input`.
+ * @see prometheus/promql/parser/lex.go Item.desc
+ */
 export function describeToken({ kind, text }: Token): string {
   if (kind === 'end') return 'end of input'
   if (signs.has(kind) || preprocessors.has(kind)) return abridged(text)

@@ -32,8 +32,10 @@ export function parsePositiveDuration(tokens: TokenStream): DurationExpr {
 }
 
 /**
- * Parses the duration behind `offset`. A sign belongs only to the next literal, call or parenthesis: `foo offset -2^2` is `(foo offset -2)^2`.
- * A parenthesis without a sign continues as an expression, as in Prometheus' grammar: in `foo offset (5m) + x`, the plus belongs to the offset.
+ * Parses the duration behind `offset`. A sign belongs only to the next literal, call or parenthesis:
+ * `foo offset -2^2` is `(foo offset -2)^2`.
+ * A parenthesis without a sign continues as an expression, as in Prometheus' grammar: in `foo offset (5m) + x`,
+ * the plus belongs to the offset.
  */
 export function parseOffsetDuration(tokens: TokenStream): DurationExpr {
   const first = tokens.peek()
@@ -157,7 +159,9 @@ function constant(tokens: TokenStream, span: Span, blamed: Span, seconds: number
 
 const durationSecondsMax = 2 ** 63 / 1e9
 
-/** Seconds as milliseconds. Like Prometheus, cuts off fractions of a millisecond, but not those that are rounding errors. NaN is refused. */
+/**
+ * Seconds as milliseconds. Like Prometheus, cuts off fractions of a millisecond, but not those that are rounding errors. NaN is refused.
+ */
 function wholeMs(seconds: number): number {
   const size = Math.abs(seconds)
   const nearest = Math.round(size * 1000)

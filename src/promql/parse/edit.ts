@@ -1,4 +1,5 @@
-// Changes the matchers of all selectors in an expression, for `promtool promql label-matchers set | delete` and for the enforced labels of tenants.
+// Changes the matchers of all selectors in an expression,
+// for `promtool promql label-matchers set | delete` and for the enforced labels of tenants.
 
 import type { Matcher } from '../../model/matcher.ts'
 import type { Expr, VectorSelector } from '../ast.ts'

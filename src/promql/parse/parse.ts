@@ -54,7 +54,8 @@ export function parseExpr(text: string, features: PromqlFeatures): { expr: Expr 
 }
 
 /**
- * Parses a selector without modifiers, such as a `match[]` parameter: `up{job="x"}`. The caller has to refuse selectors whose matchers all match empty values.
+ * Parses a selector without modifiers, such as a `match[]` parameter: `up{job="x"}`.
+ * The caller has to refuse selectors whose matchers all match empty values.
  * @see prometheus/promql/parser ParseMetricSelector
  */
 export function parseMetricSelector(text: string): { matchers: readonly Matcher[] | null; problems: readonly Problem[] } {
@@ -121,7 +122,9 @@ function childrenOf(node: Expr | DurationExpr): readonly (Expr | DurationExpr)[]
   }
 }
 
-/** Formats a problem like Prometheus: `1:5: parse error: unexpected <op:*>`. Lines and columns begin at 1, and columns count UTF-8 bytes. */
+/**
+ * Formats a problem like Prometheus: `1:5: parse error: unexpected <op:*>`. Lines and columns begin at 1, and columns count UTF-8 bytes.
+ */
 export function printProblem(text: string, problem: Problem): string {
   return `${printPosition(text, problem.span.from)}: parse error: ${problem.message}`
 }

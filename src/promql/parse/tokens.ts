@@ -22,7 +22,9 @@ export class TokenStream {
     this.#lexer = new Lexer(text)
   }
 
-  /** The next token, without taking it. It is read only when it is needed, so that problems are reported in the same order as in Prometheus. */
+  /**
+   * The next token, without taking it. It is read only when it is needed, so that problems are reported in the same order as in Prometheus.
+   */
   peek(): Token {
     if (this.#ahead === null) {
       this.#ahead = this.#lexer.next()

@@ -66,7 +66,10 @@ export type Node = NodeBody & Readonly<{ id: number; grid: Grid; type: ValueType
 export type Plan = Readonly<{
   root: Node
   leaves: readonly PlannedLeaf[]
-  /** Numbers of leaves in the order in which they can run. The leaves of a stage need scalar arguments from earlier stages. Usually there is only one stage. */
+  /**
+   * Numbers of leaves in the order in which they can run. The leaves of a stage need scalar arguments from earlier stages.
+   * Usually there is only one stage.
+   */
   stages: readonly (readonly number[])[]
   grid: Grid
   isInstant: boolean

@@ -1,5 +1,6 @@
-// Makes a plan from a syntax tree. In a plan, all `@`, offsets and duration expressions are resolved, and each node knows the times at which it is evaluated. Parts that do not depend
-// on the step are evaluated once, equal parts are shared, and the work that can be done next to the data is separated into leaves.
+// Makes a plan from a syntax tree. In a plan, all `@`, offsets and duration expressions are resolved, and each node knows the times at
+// which it is evaluated. Parts that do not depend on the step are evaluated once, equal parts are shared, and the work that can be done
+// next to the data is separated into leaves.
 //
 //   sum by (job) (rate(x[5m])) / 2      →  binary ( leaf 0 part 0 , number 2 )
 //                                          leaf 0 = selector x, range call rate, aggregates [sum by (job)]
@@ -421,7 +422,10 @@ class PlanBuilder {
     return this.#node(grid, 'matrix', { kind: 'subquery', of }, `${of.id}`)
   }
 
-  /** Selects the info series for info(), with the time of their samples as values. Uses the time that all selectors of the first argument share, or else the evaluation time. */
+  /**
+   * Selects the info series for info(), with the time of their samples as values. Uses the time that all selectors of the first argument
+   * share, or else the evaluation time.
+   */
   #infoSeries(expr: Expr, matchers: readonly Matcher[], span: Span, grid: Grid): Node {
     const names = matchers.filter((m) => m.name === metricNameLabel)
     const positive = names.some((m) => m.kind === '=' || m.kind === '=~')

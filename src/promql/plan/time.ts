@@ -9,7 +9,10 @@ export function withoutParens(expr: Expr): Expr {
   return expr
 }
 
-/** invariant: the value is the same at every step. wrap: evaluating it once is worth while. This is not so for numbers, and range vectors are left to their function. */
+/**
+ * invariant: the value is the same at every step. wrap: evaluating it once is worth while.
+ * This is not so for numbers, and range vectors are left to their function.
+ */
 export type Invariance = Readonly<{ invariant: boolean; wrap: boolean }>
 
 /** Remembers the result for each expression of one query. */

@@ -1,5 +1,5 @@
-// Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also evaluated with `@` on
-// every selector at other times, and in the middle of a range query, and must give the same.
+// Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also evaluated with `@`
+// on every selector at other times, and in the middle of a range query, and must give the same.
 import { counterReset, type Histogram } from '../../model/histogram.ts'
 import { boundsMatch, compact } from '../../model/histogram-arithmetic.ts'
 import { spansMatch } from '../../model/histogram-buckets.ts'

@@ -1,6 +1,6 @@
 // Parses series in test files: `metric{label="value"} 1 2+3x4 _ stale {{schema:1 count:3 sum:5 buckets:[1 2]}}x2`.
-// Grammar: prometheus docs/configuration/unit_testing_rules.md and promql/parser (series descriptions). Used by promqltest and by unit tests
-// of rules.
+// Grammar: prometheus docs/configuration/unit_testing_rules.md and promql/parser (series descriptions).
+// Used by promqltest and by unit tests of rules.
 import { counterReset, type CounterReset, type Histogram, type Span } from '../../model/histogram.ts'
 import { add, subtract } from '../../model/histogram-arithmetic.ts'
 import { noBuckets, noSpans } from '../../model/histogram-buckets.ts'

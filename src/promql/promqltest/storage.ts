@@ -77,7 +77,8 @@ function copySamples(series: StoredSeries, startMs: number, endMs: number, into:
 const chunkRangeMs = 7_200_000
 
 /**
- * Sets the hints that chunks would return: within a chunk there is no reset, the first histogram of a chunk is unknown, and gauges have chunks of their own.
+ * Sets the hints that chunks would return: within a chunk there is no reset, the first histogram of a chunk is unknown,
+ * and gauges have chunks of their own.
  * A new chunk begins after floats and staleness markers, at resets, when the layout changes, and with each chunk range.
  */
 function withHints(series: StoredSeries): (Histogram | null)[] {

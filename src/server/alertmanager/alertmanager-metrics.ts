@@ -115,7 +115,10 @@ export class AlertmanagerMetrics {
     })
   }
 
-  /** Counts each alert once, also if it is in several groups: as suppressed if one group is muted for it, as active if one group has notified of it. */
+  /**
+   * Counts each alert once, also if it is in several groups: as suppressed if one group is muted for it,
+   * as active if one group has notified of it.
+   */
   #byState(groups: readonly AlertGroup[]): MetricFamily['samples'] {
     const found = new Map<AlertIdentity, State>()
     const rank: Readonly<Record<State, number>> = { unprocessed: 0, active: 1, suppressed: 2 }

@@ -2,7 +2,8 @@
 //
 //   POST alerts ─▶ store (merged) ─▶ inhibitor ─▶ routing tree ─▶ groups ─▶ pipeline ─▶ receivers
 //
-// This class has everything that survives a change of the configuration: alerts, silences, the notification log, the connection to peers, and decisions.
+// This class has everything that survives a change of the configuration: alerts, silences, the notification log, the connection to peers,
+// and decisions.
 import { Dispatcher } from '../../../actors/route/dispatcher.ts'
 import type { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -189,7 +190,10 @@ export class Alertmanager {
     return this.#handOver(request)
   }
 
-  /** Like `post`, with pauses for other work, because there may be a hundred thousand alerts. Nothing is notified before all of them are stored. */
+  /**
+   * Like `post`, with pauses for other work, because there may be a hundred thousand alerts.
+   * Nothing is notified before all of them are stored.
+   */
   async postInTurns(posted: readonly PostedAlert[]): Promise<string[]> {
     const request: PostRequest = { taken: [], problems: [] }
     for (const [i, one] of posted.entries()) {

@@ -1,5 +1,5 @@
-// Builds an Alertmanager from ports: stores, peer and receivers. It uses neither sockets nor files nor clocks directly, so a simulation can run
-// whole clusters.
+// Builds an Alertmanager from ports: stores, peer and receivers.
+// It uses neither sockets nor files nor clocks directly, so a simulation can run whole clusters.
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer } from '../../../cluster/gossip/peer.ts'

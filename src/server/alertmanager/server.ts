@@ -148,7 +148,8 @@ export class AlertmanagerServer {
       {
         listenAddresses: listenAddresses(flags),
         webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
-        // Prometheus closes idle connections after five minutes. If they were closed earlier here, it could lose alerts that it sends at that moment
+        // Prometheus closes idle connections after five minutes.
+        // If they were closed earlier here, it could lose alerts that it sends at that moment
         readTimeoutMs: 6 * 60_000,
         connectionsMax: 0,
         responseBytesMax: 0,

@@ -5,8 +5,8 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Storage } from '../storage/storage.ts'
 
 /**
- * The time from which the storage has all samples that this server, or the whole hive, has kept. Retention removes blocks one by one, and the shards have blocks of different lengths. So
- * if one shard has lost a part of a window, the whole window counts as incomplete.
+ * The time from which the storage has all samples that this server, or the whole hive, has kept. Retention removes blocks one by one, and
+ * the shards have blocks of different lengths. So if one shard has lost a part of a window, the whole window counts as incomplete.
  */
 export async function localStartMs(
   { holders, leavingUntilMs }: Pick<Storage, 'holders' | 'leavingUntilMs'>,
@@ -23,7 +23,10 @@ export async function localStartMs(
   return Math.max(leavingMs, wholeFromMs(metas.flat(), Math.min(heads, clock.nowMs())))
 }
 
-/** Time of the oldest sample of this server, or of the whole hive; Infinity: there is none. Throws UNAVAILABLE where a part of the hive does not answer. */
+/**
+ * Time of the oldest sample of this server, or of the whole hive; Infinity: there is none.
+ * Throws UNAVAILABLE where a part of the hive does not answer.
+ */
 export async function oldestSampleMs({ holders }: Pick<Storage, 'holders'>): Promise<number> {
   const statuses = await holders.requestAll(operations.status, null)
   return smallest(statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))
@@ -35,7 +38,8 @@ export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[],
   const byShard = Map.groupBy(metas, (meta) => String((meta['promhive'] as { shard?: number } | undefined)?.shard ?? ''))
   const firsts = Array.from(byShard.values(), (blocks) => blocks.reduce((a, b) => (Number(a['minTime']) <= Number(b['minTime']) ? a : b)))
   const oldest = smallest(firsts.map((meta) => Number(meta['minTime'])))
-  // A shard whose first series came later has lost nothing. Only blocks that overlap the oldest ones show where retention has removed something
+  // A shard whose first series came later has lost nothing.
+  // Only blocks that overlap the oldest ones show where retention has removed something
   const oldestEnd = largest(firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])))
   const ragged = firsts.map((meta) => Number(meta['minTime'])).filter((start) => start < oldestEnd)
   return Math.min(largest(ragged), Math.max(oldest, headsFromMs))

@@ -1,4 +1,5 @@
-// Makes a node a member of a hive: connects to the NATS servers and registers the node in the hive's table. Only loaded if --cluster.nats is set.
+// Makes a node a member of a hive: connects to the NATS servers and registers the node in the hive's table.
+// Only loaded if --cluster.nats is set.
 import { hostname } from 'node:os'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'

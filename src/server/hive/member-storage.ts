@@ -1,4 +1,5 @@
-// The storage of a node in a hive: all nodes share the log, this node has replicas of some shards, and answers the other nodes' queries for these.
+// The storage of a node in a hive: all nodes share the log, this node has replicas of some shards,
+// and answers the other nodes' queries for these.
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { readBody } from '../../api/edge/read-body.ts'
@@ -204,8 +205,8 @@ export class MemberStorage implements HivePart {
   }
 
   /**
-   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that the servers deliver it to other nodes, so a single
-   * missing heartbeat is enough to assume that these may lack it.
+   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that the servers deliver
+   * it to other nodes, so a single missing heartbeat is enough to assume that these may lack it.
    */
   #mayBeOnlyReplica(shard: number, isOwn: boolean): boolean {
     const { membership } = this.#deps
@@ -357,7 +358,10 @@ export class MemberStorage implements HivePart {
     return this.#replicas?.status() ?? []
   }
 
-  /** Sends an order to all other nodes. Throws if one of them fails. A snapshot does not need unresponsive nodes if others have their shards. */
+  /**
+   * Sends an order to all other nodes. Throws if one of them fails.
+   * A snapshot does not need unresponsive nodes if others have their shards.
+   */
   async order(order: AdminOrder): Promise<void> {
     const { membership } = this.#deps
     const { table, number } = membership

@@ -1,9 +1,12 @@
-// Prevents two processes from being the same member, for example with a copied data directory: the second one detects the first, and does not start.
+// Prevents two processes from being the same member, for example with a copied data directory: the second one detects the first,
+// and does not start.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Identity } from '../../../actors/membership/identity.ts'
 
-/** If no such process runs, NATS answers immediately. This time is only needed if a process is suspended, or its machine has just failed. */
+/**
+ * If no such process runs, NATS answers immediately. This time is only needed if a process is suspended, or its machine has just failed.
+ */
 const responseMs = 1_000
 
 const subjectOf = ({ hive, number }: Identity): string => `hive.process.${hive}.${number}`

@@ -1,4 +1,5 @@
-// Opens a node of a hive: its membership, and the storage functions that differ from those of a single node. Only loaded if --cluster.nats is set.
+// Opens a node of a hive: its membership, and the storage functions that differ from those of a single node.
+// Only loaded if --cluster.nats is set.
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'

@@ -1,5 +1,5 @@
-// Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes. Answers are divided into messages that
-// are small enough for the NATS servers.
+// Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes.
+// Answers are divided into messages that are small enough for the NATS servers.
 //
 //   subject   status.‹node number›.‹channel›
 import { appendAll } from '../../base/append-all.ts'
@@ -51,7 +51,10 @@ function groupsOfAll(responses: Parameters<Combine>[0]): RuleGroupStatus[] {
     .sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
 }
 
-/** Adds keys that are the same on all nodes, where rule files may be in different directories. Files with the same name are in the same order on all nodes. */
+/**
+ * Adds keys that are the same on all nodes, where rule files may be in different directories.
+ * Files with the same name are in the same order on all nodes.
+ */
 function keyed(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGroupStatus }[] {
   const seen = new Map<string, number>()
   return groups.map((group) => {

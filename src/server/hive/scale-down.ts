@@ -1,5 +1,5 @@
-// Determines whether a pod of a StatefulSet ends for good, which its signal does not tell: a pod whose number is not below `spec.replicas` was removed by
-// scaling down. Then its node transfers all its data to others before it ends.
+// Determines whether a pod of a StatefulSet ends for good, which its signal does not tell: a pod whose number is not below `spec.replicas`
+// was removed by scaling down. Then its node transfers all its data to others before it ends.
 import { utf8Text } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -20,7 +20,8 @@ const timeoutMs = 10_000
 /**
  * @param statefulSet its name, or namespace/name.
  * @param pod the pod's name, which ends with its number.
- * @returns false also if the API server does not answer, or if no replicas remain: data that was not transferred is still on the pod's volume.
+ * @returns false also if the API server does not answer, or if no replicas remain:
+ *   data that was not transferred is still on the pod's volume.
  */
 export async function isScaledAway(
   statefulSet: string,

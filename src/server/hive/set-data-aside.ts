@@ -1,5 +1,7 @@
-// Moves the data of a node that joins an existing hive into separate blocks, which all nodes of the hive get later (actors/hive/brought-blocks.ts).
-// Then the node begins with an empty directory. After an interruption, either the old directory or the blocks are complete, and the next start continues.
+// Moves the data of a node that joins an existing hive into separate blocks, which all nodes of the hive get later
+// (actors/hive/brought-blocks.ts).
+// Then the node begins with an empty directory.
+// After an interruption, either the old directory or the blocks are complete, and the next start continues.
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock } from '../../tsdb/block/directory.ts'
 import { readMeta, writeMeta } from '../../tsdb/block/meta.ts'

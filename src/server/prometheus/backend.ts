@@ -1,5 +1,5 @@
-// Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the data. Methods that need the storage are called only when it
-// is ready; src/api sees to that.
+// Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the data.
+// Methods that need the storage are called only when it is ready; src/api sees to that.
 import { hostname } from 'node:os'
 import { parse, stringify } from 'yaml'
 import { Cancel } from '../../base/cancel.ts'

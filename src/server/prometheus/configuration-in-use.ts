@@ -1,5 +1,5 @@
-// The configuration that a server works with: the one of its files, with what resources on Kubernetes add. It is given to the parts of the server at the start
-// and after each change, one change after the other.
+// The configuration that a server works with: the one of its files, with what resources on Kubernetes add.
+// It is given to the parts of the server at the start and after each change, one change after the other.
 //
 //   waiting ──begin──▶ inUse ──end──▶ ended        A reload that is asked for earlier waits; after the end, it is refused.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -107,7 +107,10 @@ export class ConfigurationInUse {
     return this.#afterOthers(() => this.#reload())
   }
 
-  /** Returns a function that reloads if one of the files has changed since the last call. A failure is logged; the next change is tried again. */
+  /**
+   * Returns a function that reloads if one of the files has changed since the last call.
+   * A failure is logged; the next change is tried again.
+   */
   reloaderOfChanges(): () => Promise<void> {
     let known = checksumOf(this.#now.files)
     return async () => {

@@ -1,4 +1,5 @@
-// Loads everything that a configuration consists of: prometheus.yml, scrape config files, rule files. If any part is invalid, nothing is applied.
+// Loads everything that a configuration consists of: prometheus.yml, scrape config files, rule files.
+// If any part is invalid, nothing is applied.
 import { existsSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
@@ -42,7 +43,8 @@ export function loadConfiguration(settings: LoadSettings, files: ConfigFiles = n
 }
 
 /**
- * Loads the configuration again while a server runs. Unchanged rule files are not parsed again, and large changes are parsed on another thread.
+ * Loads the configuration again while a server runs.
+ * Unchanged rule files are not parsed again, and large changes are parsed on another thread.
  * @param parse parses the changed files.
  */
 export async function reloadConfiguration(

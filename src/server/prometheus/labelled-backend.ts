@@ -1,4 +1,5 @@
-// Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask Thanos' querier for `cluster="eu"` go on as they are.
+// Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask Thanos' querier for
+// `cluster="eu"` go on as they are.
 // Rules, federation and remote read see what is stored, as in Prometheus.
 import type { Found, QueryResponse, QueryBackend } from '../../api/prometheus/query-routes.ts'
 import type { ListQuery, SeriesBackend, SeriesQuery } from '../../api/prometheus/series-routes.ts'

@@ -1,5 +1,5 @@
-// The profiles of /debug/pprof, in the format of Go's. CPU and heap profiles come from V8, for each thread. A goroutine stands for an actor, a query, or anything
-// else that waits. Profiles of blocking are empty, because there are no locks.
+// The profiles of /debug/pprof, in the format of Go's. CPU and heap profiles come from V8, for each thread.
+// A goroutine stands for an actor, a query, or anything else that waits. Profiles of blocking are empty, because there are no locks.
 import { posix } from 'node:path'
 import type { ProfilesBackend } from '../../api/edge/profiles.ts'
 import type { Clock } from '../../ports/clock.ts'

@@ -63,7 +63,10 @@ export type RolePorts = Readonly<{
   hostname: string
   metrics: MetricsRegistry
   logger: Logger
-  /** The hive with which this node shares targets and rule groups; null if it is alone. `work` replaces that of the membership, for the simulator. */
+  /**
+   * The hive with which this node shares targets and rule groups; null if it is alone.
+   * `work` replaces that of the membership, for the simulator.
+   */
   hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; sent: (name: SentName) => VersionedValue }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries

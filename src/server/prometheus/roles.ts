@@ -1,5 +1,5 @@
-// The work of a node that has a storage: queries, rules, notifier, discovery, scraping. Its parts are actors of one runtime, and get their work over the Bus. This file
-// uses only the ports it is given, so that a simulation runs the same code.
+// The work of a node that has a storage: queries, rules, notifier, discovery, scraping. Its parts are actors of one runtime, and get their
+// work over the Bus. This file uses only the ports it is given, so that a simulation runs the same code.
 //
 //   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)

@@ -102,7 +102,10 @@ export function seriesBackend(
 
 type Range = Readonly<{ startMs: number; endMs: number }>
 
-/** Returns the available data, and warnings about missing data. Throws instead of the warnings if the caller does not accept partial answers. */
+/**
+ * Returns the available data, and warnings about missing data.
+ * Throws instead of the warnings if the caller does not accept partial answers.
+ */
 async function partly<Q, A>(
   holders: SeriesHolders,
   operation: Operation<Q, A>,

@@ -1,4 +1,5 @@
-// A Prometheus server: its HTTP server, its storage, and the parts that use the storage (roles.ts). Starts these, applies configurations, and stops them in order.
+// A Prometheus server: its HTTP server, its storage, and the parts that use the storage (roles.ts).
+// Starts these, applies configurations, and stops them in order.
 //
 //   start: configuration ─▶ storage (replay) and listeners (status 503 until ready) ─▶ ready ─▶ rules, notifier, discovery, scraping
 //   stop:  discovery, scraping ─▶ rules ─▶ notifier (drains) ─▶ listeners ─▶ storage (snapshots)
@@ -265,7 +266,10 @@ export class Server {
     return { storage, roles, history, everyone }
   }
 
-  /** Loads the configuration file again and applies it, after the start if that is still in progress. Rejects if the file is invalid; then the current configuration is kept. */
+  /**
+   * Loads the configuration file again and applies it, after the start if that is still in progress.
+   * Rejects if the file is invalid; then the current configuration is kept.
+   */
   reload(): Promise<void> {
     return this.#configuration.reload()
   }

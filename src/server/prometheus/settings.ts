@@ -114,7 +114,8 @@ export function checkPartsRun({ given }: Settings): void {
 
 /**
  * A node of a hive has only a part of the samples, and samples that it wrote while alone would not fit the log of the hive.
- * @throws PromhiveError CONFIG_INVALID if a server without --cluster.nats is started on the directory of such a node, or has other flags of a hive.
+ * @throws PromhiveError CONFIG_INVALID if a server without --cluster.nats is started on the directory of such a node,
+ *   or has other flags of a hive.
  */
 export function checkIsAlone({ flags, given, dataDirectory }: Settings): void {
   if (flags['cluster.nats'] !== '') return

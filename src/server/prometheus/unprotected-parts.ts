@@ -1,4 +1,5 @@
-// Warns if --web.config.file restricts access to the server, but not to the embedded Alertmanager or Pushgateway, which have their own addresses and flags.
+// Warns if --web.config.file restricts access to the server, but not to the embedded Alertmanager or Pushgateway,
+// which have their own addresses and flags.
 import { WebConfigFile } from '../../api/edge/web-security.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'

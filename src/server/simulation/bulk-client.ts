@@ -1,5 +1,5 @@
-// A client that writes thousands of series and native histograms to a simulated hive, and checks selections and sums of them. Storage structures change
-// their form with their size, and the few series of the other clients never reach those forms.
+// A client that writes thousands of series and native histograms to a simulated hive, and checks selections and sums of them.
+// Storage structures change their form with their size, and the few series of the other clients never reach those forms.
 //
 //   bulk{all, group, id}                 written in every round
 //   churn{all, generation, id}           replaced by new series every second round
@@ -65,7 +65,10 @@ export class BulkClient {
     }
   }
 
-  /** Restarts the nodes one after the other, so that they load their snapshots, and then queries each of them. To be called when all faults have ended. */
+  /**
+   * Restarts the nodes one after the other, so that they load their snapshots, and then queries each of them.
+   * To be called when all faults have ended.
+   */
   async checkAfterRestarts(): Promise<void> {
     const world = this.#world
     for (const { name } of world.nodes) {
@@ -144,7 +147,10 @@ export class BulkClient {
     }
   }
 
-  /** Compares sums by selectors with those of the written samples. @param isHealthy the node must respond, and without a warning about missing samples. */
+  /**
+   * Compares sums by selectors with those of the written samples.
+   * @param isHealthy the node must respond, and without a warning about missing samples.
+   */
   async #query(node: HiveNode, round: Round, isHealthy: boolean): Promise<void> {
     const samples = this.#samplesOf(round)
     const group = `${this.#rng.below(groups)}`

@@ -35,7 +35,10 @@ function cutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
   }
 }
 
-/** Moves nodes to other servers as the manual says: one after the other, each when the previous one is ready. Repeats a restart that did not end in order. */
+/**
+ * Moves nodes to other servers as the manual says: one after the other, each when the previous one is ready.
+ * Repeats a restart that did not end in order.
+ */
 async function moveNodes(world: HiveWorld, pauseMs: number): Promise<void> {
   const { nats, clock } = world
   for (;;) {
@@ -209,7 +212,10 @@ export function calm(world: HiveWorld): void {
   world.wire.faults.delayMs = [0.2, 3]
 }
 
-/** Kinds that were added later. They are drawn separately, so that older seeds still plan the same faults as before, and possibly one of these in addition. */
+/**
+ * Kinds that were added later. They are drawn separately, so that older seeds still plan the same faults as before,
+ * and possibly one of these in addition.
+ */
 export const laterKinds: readonly FaultKind[] = [
   'more nodes crash than there are copies',
   'two nodes are cut off from NATS and the others',

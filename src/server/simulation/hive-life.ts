@@ -1,4 +1,5 @@
-// Simulates a hive for a while, with everything drawn from a seed. Faults happen, then all of them end, and the promises are checked from outside.
+// Simulates a hive for a while, with everything drawn from a seed.
+// Faults happen, then all of them end, and the promises are checked from outside.
 //
 //   0 s ─ nodes and Alertmanagers start ─ 15 s ─ faults ─ 65 s ─ healed, hosts are scraped, clients write and read ─ 105 s: judged
 import { appendAll } from '../../base/append-all.ts'

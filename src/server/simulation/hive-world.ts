@@ -1,5 +1,5 @@
-// A hive in one process and in virtual time: whole nodes and Alertmanagers with simulated NATS servers, networks and disks, all from one seed. It runs the code of the
-// server, and only the ports are simulated.
+// A hive in one process and in virtual time: whole nodes and Alertmanagers with simulated NATS servers, networks and disks, all from one
+// seed. It runs the code of the server, and only the ports are simulated.
 //
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
 import type { HistoryQueries } from '../../../actors/history/querying.ts'
@@ -161,7 +161,10 @@ export class HiveWorld {
     this.#start(this.#alertmanagers, host, (place) => this.#openAlertmanager(place))
   }
 
-  /** Shuts a node down in order, as a service manager does, and starts it again. @param ended called in between, if the shutdown was in order. */
+  /**
+   * Shuts a node down in order, as a service manager does, and starts it again.
+   * @param ended called in between, if the shutdown was in order.
+   */
   async restartNode(name: string, ended: () => void): Promise<void> {
     const place = this.#nodes.get(name)
     const running = place?.running ?? null
@@ -229,8 +232,8 @@ export class HiveWorld {
   }
 
   /**
-   * With an empty disk, empty servers and no member in reach, a new node cannot know of the hive, and founds its own. This does what the manual tells an
-   * operator: it stops the node, empties the servers and the node's disk, and starts it again when a member runs.
+   * With an empty disk, empty servers and no member in reach, a new node cannot know of the hive, and founds its own. This does what the
+   * manual tells an operator: it stops the node, empties the servers and the node's disk, and starts it again when a member runs.
    */
   async #undoFounding(name: string): Promise<void> {
     this.say(`---- ${name} has founded a hive of its own, which is removed`)

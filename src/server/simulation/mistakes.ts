@@ -1,4 +1,5 @@
-// Planted mistakes, to test that the simulation finds them. Each is between the server's code and one of its ports. The server does not know of them.
+// Planted mistakes, to test that the simulation finds them. Each is between the server's code and one of its ports.
+// The server does not know of them.
 import type { WorkShare } from '../../../actors/membership/membership.ts'
 import type { SimulatedConnection } from '../../../cluster/simulated/nats.ts'
 import type { Clock } from '../../ports/clock.ts'

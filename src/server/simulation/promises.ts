@@ -1,4 +1,5 @@
-// Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts, clients and the pager, and by the files on the disks.
+// Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts, clients and the pager,
+// and by the files on the disks.
 import { operations, type SeriesColumns } from '../../../actors/storage-shard/shared/operations.ts'
 import { messageOf } from '../../base/errors.ts'
 import { printHistogram } from '../../model/histogram-text.ts'
@@ -19,7 +20,10 @@ const startMs = 15_000
 /** Other nodes take over the work of an unresponsive node after five seconds, and then wait for the next slot. */
 const takeoverMs = 12_000
 
-/** Time until a notification: a scrape finds the failure, two evaluations see it, the group waits, and the second Alertmanager waits for the first. */
+/**
+ * Time until a notification: a scrape finds the failure, two evaluations see it, the group waits,
+ * and the second Alertmanager waits for the first.
+ */
 const notifiedMs = 45_000
 /** An Alertmanager keeps an alert this long without news: four times the resend delay. */
 const validMs = 40_000
@@ -186,8 +190,9 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
 }
 
 /**
- * The latest time at which a target that was last scraped at `fromMs` must be scraped again. Each fault in between may leave the target without a node until another node
- * takes it over. While nodes do not hear each other, they cannot know which node is down; and while all are down, nobody scrapes.
+ * The latest time at which a target that was last scraped at `fromMs` must be scraped again.
+ * Each fault in between may leave the target without a node until another node takes it over.
+ * While nodes do not hear each other, they cannot know which node is down; and while all are down, nobody scrapes.
  */
 function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
   const faults = plan.faults.filter(({ kind }) => !pagingKinds.includes(kind))
@@ -226,7 +231,10 @@ function isSomebodyThere({ faults }: HivePlan, atMs: number): boolean {
   )
 }
 
-/** Alertmanagers end an alert that nobody sends again. No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are. */
+/**
+ * Alertmanagers end an alert that nobody sends again.
+ * No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are.
+ */
 export function isExcused({ faults }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
   const isUnattended = (atMs: number): boolean => {
     const now = faults.filter(({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'))
@@ -242,7 +250,10 @@ export function isExcused({ faults }: HivePlan, { isFalseEnd, atMs: endMs }: Bro
   return isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs
 }
 
-/** Whether several nodes are down or cannot hear or reach each other. Then nobody may notice a missing node, or its substitute may lack a shard and evaluate too late. */
+/**
+ * Whether several nodes are down or cannot hear or reach each other. Then nobody may notice a missing node, or its substitute may lack a
+ * shard and evaluate too late.
+ */
 function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   const now = faults.filter(({ atMs: fromMs, forMs }) => fromMs < atMs + takeoverMs && fromMs + forMs > atMs)
   const apart = now.filter(({ kind }) => apartKinds.includes(kind)).length
@@ -252,8 +263,8 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
 }
 
 /**
- * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed, and slots near a logged failure of
- * the same rule: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
+ * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed, and slots near a
+ * logged failure of the same rule: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
  */
 function judgeRules(
   series: readonly SeriesColumns[],

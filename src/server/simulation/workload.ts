@@ -28,7 +28,10 @@ const readEveryMs = 6_000
 /** When a node that is watched is asked. */
 const afterBeginMs = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500]
 const afterEndMs = [500, 1_500, 2_500, 4_000, 8_000, 11_500, 13_000]
-/** Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`, and the nodes of a hive write their scrapes every two seconds. */
+/**
+ * Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`,
+ * and the nodes of a hive write their scrapes every two seconds.
+ */
 const seenMs = intervalMs + 2_000
 /** If an end is reported later than this, it is judged as if it had been reported at this time. */
 const notifiedLateMsMax = 20_000
@@ -107,7 +110,8 @@ export class Workload {
     for (const { status, labels, endsAt } of isHeard ? alerts : []) {
       const instance = labels['instance']!.replace(/:80$/, '')
       this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
-      // The end of an outage may be reported when the next one has just begun. In this case the rule has seen a sample from the time in between
+      // The end of an outage may be reported when the next one has just begun.
+      // In this case the rule has seen a sample from the time in between
       const endedMs = atMs - Math.min(notifiedLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
       // An alert from before this outage may also expire, until the rule has had the time to fire again
       const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs

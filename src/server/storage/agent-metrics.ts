@@ -1,4 +1,5 @@
-// Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same values. Source: prometheus tsdb/agent/db.go.
+// Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same values.
+// Source: prometheus tsdb/agent/db.go.
 import type { MetricFamily } from '../../base/metrics.ts'
 
 /** Names without `prometheus_agent_` and `prometheus_tsdb_`. */

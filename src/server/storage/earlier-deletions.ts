@@ -1,5 +1,5 @@
-// After a restart, the last build of 0.1.0 could miss series of the head when it applied a deletion. Repeating the deletions automatically could remove
-// samples that were written again since, so the first start of a later version asks the operator to do it.
+// After a restart, the last build of 0.1.0 could miss series of the head when it applied a deletion. Repeating the deletions automatically
+// could remove samples that were written again since, so the first start of a later version asks the operator to do it.
 import type { Logger } from '../../base/logger.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { readProgress } from '../../../actors/storage-shard/worker/block-deletions.ts'

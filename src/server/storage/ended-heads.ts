@@ -1,5 +1,6 @@
-// Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so a shard whose series have all ended keeps its last
-// samples in the head. Such heads are written to blocks of their own, which only the copies read: ‹data›/promhive/ended/‹ULID›/.
+// Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so a shard whose series
+// have all ended keeps its last samples in the head. Such heads are written to blocks of their own, which only the copies read:
+// ‹data›/promhive/ended/‹ULID›/.
 import { largest, smallest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -16,11 +17,17 @@ export type EndedHeadsDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll'>
 }>
 
-/** `ended`: number of these heads. `blocks` have their samples; `headFromMs` is the start of the oldest window that is neither in these nor in the usual blocks. */
+/**
+ * `ended`: number of these heads. `blocks` have their samples;
+ * `headFromMs` is the start of the oldest window that is neither in these nor in the usual blocks.
+ */
 export type WrittenHeads = Readonly<{ ended: number; headFromMs: number; blocks: readonly BlockMeta[] }>
 
 const target = 'promhive/ended'
-/** A head has ended when its newest sample is this far behind those of other shards, as a share of a window. Live shards cut their windows with a similar delay. */
+/**
+ * A head has ended when its newest sample is this far behind those of other shards, as a share of a window.
+ * Live shards cut their windows with a similar delay.
+ */
 const behindPart = 7 / 12
 
 export class EndedHeads {

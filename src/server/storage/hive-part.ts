@@ -7,7 +7,10 @@ import type { SeriesHolders } from '../../../actors/storage-shard/shared/operati
 import type { OtherReplicas } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 
-/** The functions that differ in a hive: all nodes share the log, this node has replicas of some shards, and other nodes answer for the others. */
+/**
+ * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,
+ * and other nodes answer for the others.
+ */
 export interface HivePart extends OtherReplicas {
   /** The shards of which this node has replicas. */
   readonly held: readonly number[]
@@ -17,7 +20,9 @@ export interface HivePart extends OtherReplicas {
   publisher(newest: number): number
   /** Whether all records that this node has written to a shard have been applied. */
   isSettled(shard: number): boolean
-  /** Called if a replica does not know which series this node's refs stand for: the node then announces them again before the next record. */
+  /**
+   * Called if a replica does not know which series this node's refs stand for: the node then announces them again before the next record.
+   */
   announceAgain(shard: number): void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal(): string | null
@@ -29,7 +34,10 @@ export interface HivePart extends OtherReplicas {
   isLeader(shard: number): boolean
   /** The time from which all nodes have enough disk space for blocks. */
   readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'publish'>
-  /** Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series. @param hasEnded whether the last run ended cleanly. */
+  /**
+   * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series.
+   * @param hasEnded whether the last run ended cleanly.
+   */
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders
   /** Starts remote write of the hive's samples, which the nodes share. */
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): Pick<RemoteWrite, 'apply' | 'stop'>

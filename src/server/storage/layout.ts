@@ -27,7 +27,10 @@ export function shardsOf(disk: Disk, dataDirectory: string): number | null {
   return layout === null || typeof layout === 'string' ? null : layout.shards
 }
 
-/** Reads the layout. If it is damaged, renames it and determines the number of shards from their directories. Throws STORAGE_CORRUPT if these are incomplete. */
+/**
+ * Reads the layout. If it is damaged, renames it and determines the number of shards from their directories.
+ * Throws STORAGE_CORRUPT if these are incomplete.
+ */
 export function openLayout(disk: Disk, own: string, shardsWanted: number, logger: Logger): Readonly<{ layout: Layout; damaged: boolean }> {
   const path = `${own}/layout.json`
   const problem = disk.exists(path) ? readLayout(disk, path) : 'the file is missing'

@@ -1,5 +1,5 @@
-// Retention of a storage whose blocks are uploaded: it removes only blocks that are in the bucket, and announces them some time before. From then on queries
-// read the time of these blocks from the bucket, so that no query finds it in neither place.
+// Retention of a storage whose blocks are uploaded: it removes only blocks that are in the bucket, and announces them some time before.
+// From then on queries read the time of these blocks from the bucket, so that no query finds it in neither place.
 import type { Clock } from '../../ports/clock.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
@@ -22,7 +22,10 @@ export class LeavingBlocks {
     return this.#announced.at(-1)?.untilMs ?? -Infinity
   }
 
-  /** The part of a plan that may be carried out now. The rest is announced, if it is in the bucket. @param noticeMs between announcement and removal. */
+  /**
+   * The part of a plan that may be carried out now. The rest is announced, if it is in the bucket.
+   * @param noticeMs between announcement and removal.
+   */
   allowed<P extends Plan>(plan: P, blocks: readonly Readonly<{ meta: BlockMeta }>[], uploadedUntilMs: number, noticeMs: number): P {
     const nowMs = this.#clock.monotonicMs()
     const wanted = new Set([...plan.beyondTime, ...plan.beyondSize])

@@ -1,4 +1,5 @@
-// Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole windows, and writes stale series to blocks.
+// Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole windows,
+// and writes stale series to blocks.
 import type { Logger } from '../../base/logger.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -19,7 +20,9 @@ import type { StorageOptions, StorageSettings } from './storage-options.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
-  /** The directory for copies of whole windows, from which they are uploaded. Null in a hive, where one node collects the windows of all. */
+  /**
+   * The directory for copies of whole windows, from which they are uploaded. Null in a hive, where one node collects the windows of all.
+   */
   readonly directory: string | null
   /** The end of the uploaded samples; null if it is currently unknown: then no blocks are removed. */
   uploadedUntilMs(): number | null
@@ -97,7 +100,8 @@ export class Maintenance {
     // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
     const listed = written.ended === 0 ? responses : await workers.requestAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((response) => response.blocks.map(({ meta }) => meta))]
-    // A window takes samples until half a window after its end. The heads do not show that after a restore or a takeover, when they begin empty.
+    // A window takes samples until half a window after its end.
+    // The heads do not show that after a restore or a takeover, when they begin empty.
     const newestMs = Math.max(largest(blocks.map(({ maxTime }) => maxTime)), largest(heads.map((head) => head.newestMs)))
     const headFromMs = Math.min(written.headFromMs, newestMs - options.chunkRangeMs / 2)
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }

@@ -1,8 +1,8 @@
-// Checks, before a start changes anything, whether a newer Promhive has written to the data directory. An older version would take the new files for damaged ones and
-// rename them.
+// Checks, before a start changes anything, whether a newer Promhive has written to the data directory.
+// An older version would take the new files for damaged ones and rename them.
 //
-// To change a format so that released versions cannot read it, raise the version of the file and `layoutVersion`, and set `neededVersion`. A test
-// (test/compatibility/version.test.ts) fails if a format changes while the version in package.json does not.
+// To change a format so that released versions cannot read it, raise the version of the file and `layoutVersion`, and set `neededVersion`.
+// A test (test/compatibility/version.test.ts) fails if a format changes while the version in package.json does not.
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'

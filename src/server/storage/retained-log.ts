@@ -1,4 +1,5 @@
-// The log of one machine, for remote write and other readers besides the shards. It is trimmed only up to the records that these readers still need.
+// The log of one machine, for remote write and other readers besides the shards.
+// It is trimmed only up to the records that these readers still need.
 import type { EmbeddedLog } from '../../../cluster/embedded/log.ts'
 import type { ReadableLog } from '../../../actors/storage-shard/main/workers.ts'
 

@@ -1,5 +1,6 @@
-// Recovers head snapshots after a downgrade. The first builds of 0.1.0 take a snapshot of a newer format for a damaged one and rename it to `damaged-snapshot-…`,
-// even if they then refuse to start. The log no longer has the samples in it, up to three hours. For each such file with a valid checksum:
+// Recovers head snapshots after a downgrade. The first builds of 0.1.0 take a snapshot of a newer format for a damaged one and rename it to
+// `damaged-snapshot-…`, even if they then refuse to start. The log no longer has the samples in it, up to three hours.
+// For each such file with a valid checksum:
 //
 //   no server has moved on from it      ─▶ it gets its name back, and the start continues as if nothing had happened
 //   a server has run on without it      ─▶ its samples become blocks beside what that server has stored, which stays as it is

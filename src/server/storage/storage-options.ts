@@ -25,11 +25,17 @@ export type StorageOptions = Readonly<{
   blocks: BlockOptions
   /** How far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
   outOfOrderTimeWindowMs: number
-  /** The external labels as text, from which the names of uploaded blocks are derived, so that several servers can share a bucket. Default: none. */
+  /**
+   * The external labels as text, from which the names of uploaded blocks are derived, so that several servers can share a bucket.
+   * Default: none.
+   */
   owner?: string
   /** The share of stale series in the heads at which they are written to separate blocks; 0 for never. */
   staleSeriesCompactionThreshold: number
-  /** A directory with an additional copy of every window as a single block, for programs that treat several blocks for the same time as damage; '' for none. */
+  /**
+   * A directory with an additional copy of every window as a single block,
+   * for programs that treat several blocks for the same time as damage; '' for none.
+   */
   wholeBlocksDirectory?: string
   /** How long a storage worker may work on blocks before it handles records and requests; 0 for one step. */
   sliceMs?: number

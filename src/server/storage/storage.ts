@@ -74,19 +74,28 @@ export interface Storage {
   configure(settings: StorageSettings): Promise<void>
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
   leavingUntilMs(): number
-  /** Applies retention over all workers, compacts blocks, and finds blocks that other programs added or removed. Must be called about once a minute. */
+  /**
+   * Applies retention over all workers, compacts blocks, and finds blocks that other programs added or removed.
+   * Must be called about once a minute.
+   */
   maintain(): Promise<void>
   close(): Promise<void>
 }
 
 const snapshotEveryMs = 5 * 60_000
 const snapshotTailUs = 10_000
-/** In a hive, snapshots are less urgent, because other nodes answer queries during a replay; and after each snapshot, the log must be trimmed on all its servers. */
+/**
+ * In a hive, snapshots are less urgent, because other nodes answer queries during a replay; and after each snapshot, the log must be
+ * trimmed on all its servers.
+ */
 const hiveSnapshotTailUs = 30_000
 /** Longer than records usually wait to be written together. In a hive, records for second copies wait ten seconds. */
 const snapshotQuietMs = 1_000
 const hiveSnapshotQuietMs = 15_000
-/** Scraped samples need not be available immediately: batches wait for others, so that the log is synced only a few times per second for them. */
+/**
+ * Scraped samples need not be available immediately: batches wait for others,
+ * so that the log is synced only a few times per second for them.
+ */
 const lingerMs = 500
 const appliedWaitMs = 5_000
 /** In a hive, a record is more expensive, and each node writes fewer samples to a shard, so batches wait longer. */

@@ -1,5 +1,5 @@
-// Takes over a data directory that a Prometheus has used. Its blocks are read as they are. The samples of its head are appended to Promhive's log once, before anything
-// else. Its files are not changed.
+// Takes over a data directory that a Prometheus has used. Its blocks are read as they are.
+// The samples of its head are appended to Promhive's log once, before anything else. Its files are not changed.
 //
 //   wal/ chunks_head/   samples from the newest block's end on ─┐
 //   wbl/ chunks_head/   all late samples ───────────────────────┴▶ appender ─▶ log          promhive/takeover.json: which files were read
@@ -46,8 +46,8 @@ export type Takeover = Readonly<{
 const sliceMsMin = 60_000
 
 /**
- * Takes over the head of a Prometheus, unless this has been done before. Returns null if there is nothing to do. After a crash, the next start repeats the takeover, and
- * samples that are there already are refused as duplicates. Rejects if the storage does.
+ * Takes over the head of a Prometheus, unless this has been done before. Returns null if there is nothing to do. After a crash, the next
+ * start repeats the takeover, and samples that are there already are refused as duplicates. Rejects if the storage does.
  */
 export async function takeOver(dataDirectory: string, deps: TakeoverDependencies): Promise<Takeover | null> {
   const { disk, appender, decompress, logger, chunkRangeMs } = deps
@@ -72,7 +72,8 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   let step = steps.next()
   const { outOfOrderWindowMs } = appender
   try {
-    // The log also has late samples, including refused ones. Those that Prometheus accepted are in its log of late samples, so the others are refused here, whatever is configured now
+    // The log also has late samples, including refused ones. Those that Prometheus accepted are in its log of late samples, so the others
+    // are refused here, whatever is configured now
     appender.outOfOrderWindowMs = 0
     for (; step.done !== true; step = steps.next()) await gathered.append()
     await gathered.append()
@@ -109,7 +110,10 @@ function recordPath(dataDirectory: string): string {
 class GatheredBatch implements HeadSink {
   firstRefusal = ''
   #refused = 0
-  /** Number of samples that were refused as late while samples in order were read. If Prometheus accepted them, they are also in its log of late samples or in a block. */
+  /**
+   * Number of samples that were refused as late while samples in order were read. If Prometheus accepted them, they are also in its log of
+   * late samples or in a block.
+   */
   #outOfOrder = 0
   /** Number of samples from the log of late samples that were accepted. */
   #takenLate = 0
@@ -204,7 +208,8 @@ class GatheredBatch implements HeadSink {
 }
 
 /**
- * The end of the newest complete block of the Prometheus: earlier samples are in blocks. Blocks with only late samples, or only some series, do not count.
+ * The end of the newest complete block of the Prometheus: earlier samples are in blocks.
+ * Blocks with only late samples, or only some series, do not count.
  * lateSamples: number of samples in later blocks of late samples. These samples are in the log as well.
  */
 function newestBlockEnd(

@@ -1,4 +1,5 @@
-// Reads numbers from some bytes of a file, and checks their bounds. One cursor is used again and again, so that reading a series allocates nothing.
+// Reads numbers from some bytes of a file, and checks their bounds.
+// One cursor is used again and again, so that reading a series allocates nothing.
 import { corrupt } from './corrupt.ts'
 
 export class Cursor {

@@ -1,4 +1,5 @@
-// The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks, openBlocks, removeBestEffortTmpDirs).
+// The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks, openBlocks,
+// removeBestEffortTmpDirs).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { PageCache } from './pages.ts'

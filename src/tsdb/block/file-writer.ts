@@ -1,4 +1,5 @@
-// Writes a file from start to end through one buffer, and computes the CRC32C of its current section. Numbers are big-endian, as in all block files.
+// Writes a file from start to end through one buffer, and computes the CRC32C of its current section.
+// Numbers are big-endian, as in all block files.
 import { crc32c } from '../../base/crc32c.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Disk, DiskFile } from '../../ports/disk.ts'

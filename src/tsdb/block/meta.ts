@@ -2,7 +2,8 @@
 //
 //   "promhive": { "shard": 3, "generation": 1, "check": 123 }
 //
-// `check` is a CRC32C of the members that version 0.1.0 knows, and only of these, so that a member that is added later does not look like damage to older versions.
+// `check` is a CRC32C of the members that version 0.1.0 knows, and only of these, so that a member that is added later does not look like
+// damage to older versions.
 // A file that another program has written again lacks the key, and is not checked.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -60,8 +61,9 @@ export function isPartOfWindow({ compaction }: BlockMeta): boolean {
 }
 
 /**
- * Sorts blocks by which of them counts where they have samples with the same time: one with all samples of its time comes before late samples, and late samples come in the
- * order of their arrival. Queries and compactions use the same order, and the answer does not change when blocks are compacted.
+ * Sorts blocks by which of them counts where they have samples with the same time: one with all samples of its time comes before late
+ * samples, and late samples come in the order of their arrival. Queries and compactions use the same order, and the answer does not change
+ * when blocks are compacted.
  */
 export function byPrecedence(a: BlockMeta, b: BlockMeta): number {
   const [rank, other] = [arrivalOf(a), arrivalOf(b)]

@@ -1,5 +1,6 @@
 // Reads block files at random through a page cache. All files share one limit in bytes, so memory is bounded whatever is queried.
-// Pages are dropped by the second-chance rule: a page at the front of the queue that was used since it got there moves to the end once more.
+// Pages are dropped by the second-chance rule:
+// a page at the front of the queue that was used since it got there moves to the end once more.
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'

@@ -1,4 +1,5 @@
-// Reads a block, of Prometheus or of Promhive. Its files are read through a page cache, and each section, series and chunk is checked when it is read.
+// Reads a block, of Prometheus or of Promhive.
+// Its files are read through a page cache, and each section, series and chunk is checked when it is read.
 // Damage leads to an error that names file and offset, never to a wrong answer.
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -69,7 +70,10 @@ export class BlockReader implements SeriesSource {
     return bytes
   }
 
-  /** Series that have a chunk in the closed range with samples that are not deleted, sorted by labels. Throws STORAGE_CORRUPT; BAD_REQUEST for an invalid pattern. */
+  /**
+   * Series that have a chunk in the closed range with samples that are not deleted, sorted by labels.
+   * Throws STORAGE_CORRUPT; BAD_REQUEST for an invalid pattern.
+   */
   select(query: SelectQuery): BlockSeriesSet {
     return this.selectCompiled(compileMatchers(query.matchers), query.startMs, query.endMs)
   }
@@ -177,8 +181,8 @@ export class BlockReader implements SeriesSource {
   }
 
   /**
-   * Marks samples of matching series in the closed range as deleted. They are durable when this function returns. If it throws, the samples are hidden as well, and
-   * the same call again makes the deletion durable.
+   * Marks samples of matching series in the closed range as deleted. They are durable when this function returns.
+   * If it throws, the samples are hidden as well, and the same call again makes the deletion durable.
    * @returns the number of series with deleted samples.
    */
   delete(matchers: readonly Matcher[], startMs: number, endMs: number): number {

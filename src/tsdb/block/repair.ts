@@ -1,4 +1,5 @@
-// Repairs blocks of Prometheus 2.1, whose meta.json says version 2 and whose index of version 2 says version 1. This happens before they are opened.
+// Repairs blocks of Prometheus 2.1, whose meta.json says version 2 and whose index of version 2 says version 1.
+// This happens before they are opened.
 // Source: prometheus tsdb/repair.go.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { replaceFile, type Disk } from '../../ports/disk.ts'

@@ -90,8 +90,8 @@ export class BitWriter {
 }
 
 /**
- * Reads a bit stream; every read is checked against the end. 64-bit reads leave their halves in `high` and `low` (both as signed 32-bit numbers),
- * so that nothing is allocated and no bit is lost.
+ * Reads a bit stream; every read is checked against the end. 64-bit reads leave their halves in `high` and `low` (both as signed 32-bit
+ * numbers), so that nothing is allocated and no bit is lost.
  */
 export class BitReader {
   bytes: Uint8Array = noBytes

@@ -1,4 +1,5 @@
-// Converts chunks to encodings 1 to 3, which every program that reads Prometheus' blocks knows. Thanos refuses the newer encodings, which hold start times or XOR2.
+// Converts chunks to encodings 1 to 3, which every program that reads Prometheus' blocks knows.
+// Thanos refuses the newer encodings, which hold start times or XOR2.
 import { SampleColumns } from '../../model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
 import { type ChunkData, encodeChunks } from './encode.ts'

@@ -12,7 +12,8 @@ export type ChunkData = Readonly<{ encoding: number; minTime: number; maxTime: n
 export const samplesPerChunk = 120
 
 /**
- * Samples [from, to) of columns in chunks. A new chunk begins every 120 samples, where the kind of sample changes, and where histograms demand it.
+ * Samples [from, to) of columns in chunks.
+ * A new chunk begins every 120 samples, where the kind of sample changes, and where histograms demand it.
  * @param histogramStarts true: histograms get an encoding with start times even if no start time is known.
  */
 export function encodeChunks(columns: SampleColumns, from = 0, to = columns.length, histogramStarts = false): ChunkData[] {

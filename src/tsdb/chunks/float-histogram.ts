@@ -1,5 +1,6 @@
-// Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and buckets are floats: whole in the first sample,
-// XOR-compressed in the later ones. Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
+// Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and buckets are floats:
+// whole in the first sample, XOR-compressed in the later ones.
+// Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
 import type { Histogram } from '../../model/histogram.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
@@ -20,7 +21,9 @@ const atZeroCount = 1
 const atSum = 2
 const atBuckets = 3
 
-/** Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended. */
+/**
+ * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
+ */
 export function decodeFloatHistogram(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns, withStart: boolean): void {
   const header = histogramHeader(chunk, withStart)
   if (header.count === 0) return

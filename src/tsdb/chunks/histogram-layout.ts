@@ -1,4 +1,5 @@
-// The layout that all samples of a histogram chunk share, written before the first sample. Source: prometheus tsdb/docs/format/chunks.md, chunkenc/histogram_meta.go.
+// The layout that all samples of a histogram chunk share, written before the first sample.
+// Source: prometheus tsdb/docs/format/chunks.md, chunkenc/histogram_meta.go.
 //
 //   ┌ zero threshold <1 or 9 bytes> │ schema <varbit int> │ positive spans │ negative spans │ custom bounds, only with schema −53 ┐
 //   spans   ┌ count <varbit uint> │ (length <varbit uint> │ offset <varbit int>) … ┐
@@ -140,7 +141,9 @@ function readSpans(reader: BitReader): Span[] {
   return spans
 }
 
-/** Refuses a count that is larger than the number of remaining bits, before memory is allocated for it: every item takes at least one bit. */
+/**
+ * Refuses a count that is larger than the number of remaining bits, before memory is allocated for it: every item takes at least one bit.
+ */
 function boundedCount(reader: BitReader, count: number, what: string): number {
   if (count <= reader.end - reader.position) return count
   throw new PromhiveError('DECODE', `cannot decode histogram chunk: ${count} ${what} in ${reader.end - reader.position} bits`)
@@ -161,7 +164,10 @@ function readFloat(reader: BitReader): number {
   return scratch[0]!
 }
 
-/** Converts a histogram of a schema over 8, which a newer Prometheus has written, to schema 8 by adding up neighbouring buckets. Returns others as they are. */
+/**
+ * Converts a histogram of a schema over 8, which a newer Prometheus has written, to schema 8 by adding up neighbouring buckets.
+ * Returns others as they are.
+ */
 export function withKnownSchema(histogram: Histogram): Histogram {
   if (histogram.schema <= schemaMax) return histogram
   const by = histogram.schema - schemaMax

@@ -47,7 +47,10 @@ export function histogramHeader(chunk: Uint8Array, withStart: boolean): { count:
   return { count: (first << 8) | chunk[1]!, reset: (chunk[2]! & 0xc0) as ResetHeader, start: 0 }
 }
 
-/** The reset hint of a chunk's i-th sample. For the first sample of a counter it is always `unknown`, because the previous chunk may have been deleted. */
+/**
+ * The reset hint of a chunk's i-th sample.
+ * For the first sample of a counter it is always `unknown`, because the previous chunk may have been deleted.
+ */
 export function resetHint(header: ResetHeader, index: number): CounterReset {
   if (header === resetHeader.gauge) return counterReset.gauge
   return index > 0 ? counterReset.notReset : counterReset.unknown
@@ -56,7 +59,9 @@ export function resetHint(header: ResetHeader, index: number): CounterReset {
 const reader = new BitReader()
 const starts = new StartTimes()
 
-/** Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended. */
+/**
+ * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
+ */
 export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns, withStart: boolean): void {
   const header = histogramHeader(chunk, withStart)
   if (header.count === 0) return

@@ -1,5 +1,5 @@
-// Joins neighbouring chunks of a series for blocks. Queries mostly read all chunks of a series in a block, and each chunk costs a header, a checksum, an index
-// entry, and a first time and value that are not compressed.
+// Joins neighbouring chunks of a series for blocks. Queries mostly read all chunks of a series in a block, and each chunk costs a header, a
+// checksum, an index entry, and a first time and value that are not compressed.
 import { SampleColumns } from '../../model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
 import { type ChunkData, samplesPerChunk } from './encode.ts'
@@ -10,7 +10,10 @@ import { encodeXor2 } from './xor2.ts'
 /** `storage.tsdb.chunk_encoding.floats`: the encoding of floats in blocks. */
 export type FloatEncoding = 'xor' | 'xor2'
 
-/** How many full chunks of a head are joined at most: four hold two hours at a sample every 15 seconds. To find one sample, a reader decodes half a chunk on average. */
+/**
+ * How many full chunks of a head are joined at most: four hold two hours at a sample every 15 seconds.
+ * To find one sample, a reader decodes half a chunk on average.
+ */
 const chunksPerJoin = 4
 /** The largest size of chunks that are joined although they are packed already, which costs time. */
 const joinedBytesMax = 1024
@@ -22,8 +25,9 @@ const chunkSamplesMax = 0xffff
 const columns = new SampleColumns()
 
 /**
- * Joins chunks that are sorted by time and do not overlap. Neighbours with floats become one chunk, within limits of samples and bytes, and are packed
- * (xor-pack.ts). Chunks with start times or histograms stay as they are. The result depends only on the chunks. Throws DECODE if a chunk is damaged.
+ * Joins chunks that are sorted by time and do not overlap. Neighbours with floats become one chunk, within limits of samples and bytes, and
+ * are packed (xor-pack.ts). Chunks with start times or histograms stay as they are. The result depends only on the chunks.
+ * Throws DECODE if a chunk is damaged.
  * @param floats encoding of packed chunks.
  * @param perChunk number of samples in a full chunk of the input. @param packAll also packs chunks that have no neighbour to join. Times of
  * their first and last samples must then be exact, as those of the head are.
@@ -68,8 +72,8 @@ function joined(chunks: readonly ChunkData[], from: number, to: number, floats: 
 }
 
 /**
- * Joins chunks of a series that never changes, which many series do: they differ only in their start, and all bits after the second time are zero. Gives the same bytes as
- * `packXor`, without decoding. Null if a value changes, or the interval.
+ * Joins chunks of a series that never changes, which many series do: they differ only in their start, and all bits after the second time
+ * are zero. Gives the same bytes as `packXor`, without decoding. Null if a value changes, or the interval.
  */
 function joinSteady(chunks: readonly ChunkData[], from: number, to: number): ChunkData | null {
   const first = chunks[from]!

@@ -1,4 +1,5 @@
-// A histogram chunk that is being filled, and the rules for which samples it can take. Source: chunkenc/histogram.go and float_histogram.go.
+// A histogram chunk that is being filled, and the rules for which samples it can take.
+// Source: chunkenc/histogram.go and float_histogram.go.
 //
 //   sample fits ────────────────────────▶ appended
 //   sample has buckets the chunk lacks ─▶ the chunk is written anew with them (recoded), then appended
@@ -15,12 +16,18 @@ import { bucketIndices, emptyLayout, layoutOf, spansOf, type HistogramLayout } f
 import { histogramHeader, HistogramSamples, resetHeader, type ResetHeader } from './histogram.ts'
 import { StartTimesWriter } from './start-times.ts'
 
-/** Whether a histogram needs a float chunk. Integer chunks hold counts up to 2^53 exactly; larger ones are stored as floats, which PromQL converts them to anyway. */
+/**
+ * Whether a histogram needs a float chunk.
+ * Integer chunks hold counts up to 2^53 exactly; larger ones are stored as floats, which PromQL converts them to anyway.
+ */
 export function isFloatChunk(histogram: Histogram): boolean {
   return histogram.isFloat || histogram.count > Number.MAX_SAFE_INTEGER
 }
 
-/** How the buckets of a histogram fit a chunk: the union of both sides' buckets, and which side lacks some. Null if the histogram cannot follow in the chunk. */
+/**
+ * How the buckets of a histogram fit a chunk: the union of both sides' buckets, and which side lacks some.
+ * Null if the histogram cannot follow in the chunk.
+ */
 type Fit = Readonly<{ positive: Union; negative: Union }>
 type Union = Readonly<{ indices: readonly number[]; chunkLacks: boolean; sampleLacks: boolean }>
 
@@ -44,7 +51,8 @@ export class OpenHistogramChunk {
   }
 
   /**
-   * Starts a chunk with one sample. @param before the previous chunk of the series, for the reset header; null if there is none or it held floats.
+   * Starts a chunk with one sample. @param before the previous chunk of the series, for the reset header;
+   * null if there is none or it held floats.
    * @param startTime null: a chunk without start times; otherwise in ms, 0 = unknown.
    */
   static start(time: number, histogram: Histogram, before: OpenHistogramChunk | null, startTime: number | null = null): OpenHistogramChunk {
@@ -106,7 +114,8 @@ export class OpenHistogramChunk {
   }
 
   /**
-   * Appends a sample, and writes the chunk anew if its buckets change. `time` must be later than the previous one. The caller starts a new chunk when histograms change between floats and integers.
+   * Appends a sample, and writes the chunk anew if its buckets change. `time` must be later than the previous one.
+   * The caller starts a new chunk when histograms change between floats and integers.
    * @returns this chunk, or a new one that holds the sample; this chunk is then complete.
    */
   append(time: number, histogram: Histogram, startTime = 0): OpenHistogramChunk {

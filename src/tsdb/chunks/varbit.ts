@@ -1,4 +1,5 @@
-// Numbers of variable width in histogram chunks. A number is written in the first of these widths that fits it; the prefix says which. Source: chunkenc/varbit.go.
+// Numbers of variable width in histogram chunks. A number is written in the first of these widths that fits it; the prefix says which.
+// Source: chunkenc/varbit.go.
 //
 //   0  zero     10 + 3 bits   110 + 6   1110 + 9   11110 + 12   111110 + 18   1111110 + 25   11111110 + 56   11111111 + 64
 //

@@ -55,8 +55,9 @@ export class XorStates {
 }
 
 /**
- * Appends the sample at `index` of the columns to chunk i, which begins at `base` in `bytes`. The bytes behind the chunk must be zero, with room for xorSampleBytesMax
- * more (2 more for the first sample). Also updates the sample count in the header. Writes the same bits as Prometheus' appender; the staleness marker keeps its exact bits.
+ * Appends the sample at `index` of the columns to chunk i, which begins at `base` in `bytes`.
+ * The bytes behind the chunk must be zero, with room for xorSampleBytesMax more (2 more for the first sample).
+ * Also updates the sample count in the header. Writes the same bits as Prometheus' appender; the staleness marker keeps its exact bits.
  * @param times ms, integers within ±chunkTimeMax. @param bits two numbers for each value, the lower half first.
  */
 export function appendXor(

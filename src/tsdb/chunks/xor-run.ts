@@ -1,12 +1,17 @@
-// The usual way into an open XOR chunk: successive samples of one series, with the chunk's state in local variables. appendXor takes the samples that are not usual.
+// The usual way into an open XOR chunk: successive samples of one series, with the chunk's state in local variables. appendXor takes the
+// samples that are not usual.
 import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xor-append.ts'
 
-/** The free bits that a chunk must have for a sample that differs from the one before. This includes the bytes behind the sample that are set to zero. */
+/**
+ * The free bits that a chunk must have for a sample that differs from the one before.
+ * This includes the bytes behind the sample that are set to zero.
+ */
 const changeBits = xorSampleBytesMax * 8
 
 /**
- * Appends samples [from, to) of the columns to chunk i, until one is not usual: it is not newer than the sample before, not before `endMs`, NaN or infinite, its interval has
- * changed by more than eight seconds, or the chunk has fewer than two samples. Writes the same bits as appendXor.
+ * Appends samples [from, to) of the columns to chunk i, until one is not usual: it is not newer than the sample before, not before `endMs`,
+ * NaN or infinite, its interval has changed by more than eight seconds, or the chunk has fewer than two samples.
+ * Writes the same bits as appendXor.
  * @param base the chunk's first byte in `bytes`. @param size of its range, in bytes; those behind the chunk are zero.
  * @returns the index of the first sample that was not appended; if the range is too small for that sample, the complement of the index.
  */

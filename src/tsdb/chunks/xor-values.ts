@@ -1,4 +1,5 @@
-// XOR-compressed floats outside of XOR chunks: the sums of histograms, and all numbers of float histograms. The bits are the same as in XOR chunks.
+// XOR-compressed floats outside of XOR chunks: the sums of histograms, and all numbers of float histograms.
+// The bits are the same as in XOR chunks.
 import { staleHigh, staleLow } from '../../model/staleness.ts'
 import type { BitReader, BitWriter } from './bits.ts'
 import { putWindow, trailingZeros } from './xor-append.ts'

@@ -1,4 +1,5 @@
-// XOR chunks (encoding 1): Gorilla compression of float samples with millisecond times. Source: prometheus tsdb/docs/format/chunks.md, chunkenc/xor.go.
+// XOR chunks (encoding 1): Gorilla compression of float samples with millisecond times.
+// Source: prometheus tsdb/docs/format/chunks.md, chunkenc/xor.go.
 //
 //   ┌ samples <u16 BE> │ t0 <varint> │ v0 <f64 BE> │ Δt1 <uvarint> │ v1 <xor> │ ΔΔt2 <varbit> │ v2 <xor> │ … │ zero bits up to a whole byte ┐
 //
@@ -8,7 +9,10 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { appendXor, chunkTimeMax, XorStates, xorSampleBytesMax } from './xor-append.ts'
 
-/** Chunks at the end of their memory are copied into this buffer before decoding, so that the loop may read past their end without a check. A sample has 145 bits at most. */
+/**
+ * Chunks at the end of their memory are copied into this buffer before decoding, so that the loop may read past their end without a check.
+ * A sample has 145 bits at most.
+ */
 let scratch = new Uint8Array(4096)
 let scratchView = new DataView(scratch.buffer)
 /** Bytes that must follow a chunk for `decodeXorWithin`. */
@@ -46,7 +50,8 @@ export function decodeXor(chunk: Uint8Array, startMs: number, endMs: number, int
 export type XorPlace = { samples: number; position: number; delta: number; leading: number; trailing: number }
 
 /**
- * Like decodeXor, for a chunk that is followed by at least `lookAheadBytes` other bytes, whose content does not matter. `view` is a view of `bytes`.
+ * Like decodeXor, for a chunk that is followed by at least `lookAheadBytes` other bytes, whose content does not matter.
+ * `view` is a view of `bytes`.
  * @param place decoding continues there, and updates it. If it is not at the chunk's start, `into` ends with the last sample before it.
  */
 export function decodeXorWithin(
@@ -109,7 +114,8 @@ export function decodeXorWithin(
   }
 
   samples: for (let i = next; i < count; i++) {
-    // The next bits, from the top. At least 25 of them are valid: the part for the time takes 24 at most, and the part for the value (13) is read anew if needed
+    // The next bits, from the top. At least 25 of them are valid: the part for the time takes 24 at most,
+    // and the part for the value (13) is read anew if needed
     let window: number
     if (i === 1) {
       const from = at
@@ -196,7 +202,8 @@ export function decodeXorWithin(
         }
       } else {
         const second = (view.getInt32(at + 4) << shift) | (bytes[at + 8]! >>> (8 - shift))
-        // The bits as a 64-bit number that starts at its top, shifted right by the leading zeros. The end of the window cuts off what is below them
+        // The bits as a 64-bit number that starts at its top, shifted right by the leading zeros.
+        // The end of the window cuts off what is below them
         const upper = leading === 0 ? first : first >>> leading
         let lower = leading === 0 ? second : (second >>> leading) | (first << (32 - leading))
         if (trailing > 0) lower = (lower >>> trailing) << trailing

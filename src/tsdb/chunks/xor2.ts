@@ -1,4 +1,5 @@
-// XOR2 chunks (encoding 4). They differ from XOR chunks: time and value share a prefix, staleness markers take a few bits, and samples may have start times.
+// XOR2 chunks (encoding 4). They differ from XOR chunks: time and value share a prefix, staleness markers take a few bits,
+// and samples may have start times.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/xor2.go.
 //
 //   ┌ samples <u16 BE> │ start time header <u8> │ t0 <varint> │ v0 <f64 BE> │ Δt1 <uvarint> │ v1 <value> │ samples … ┐
@@ -96,7 +97,8 @@ function readValue(): boolean {
 const noWindow = 0xff
 
 /**
- * Encodes samples [from, to) of the columns as one chunk with their start times, at most 65,535 samples. Writes the same bits as Prometheus.
+ * Encodes samples [from, to) of the columns as one chunk with their start times, at most 65,535 samples.
+ * Writes the same bits as Prometheus.
  * The columns are those of encodeXor; startTimes null: no start time is known.
  */
 export function encodeXor2(times: Float64Array, bits: Uint32Array, startTimes: Float64Array | null, from: number, to: number): Uint8Array {

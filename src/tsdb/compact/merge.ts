@@ -20,9 +20,10 @@ import { mergedDescription } from './plan.ts'
 const seriesPerStep = 64
 
 /**
- * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new block is open. If no sample is left, no block is written,
- * the old ones are marked as deletable, and null is returned. After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown. A
- * full disk marks nothing. `return()` ends the compaction and removes what was written.
+ * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new block is open.
+ * If no sample is left, no block is written, the old ones are marked as deletable, and null is returned.
+ * After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown.
+ * A full disk marks nothing. `return()` ends the compaction and removes what was written.
  * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same name.
  */
 export function* compactBlocks(
@@ -65,7 +66,9 @@ export function* compactBlocks(
   }
 }
 
-/** All series of the blocks, sorted by labels and without duplicates, with their chunks in [minTime, maxTime) and without deleted samples. */
+/**
+ * All series of the blocks, sorted by labels and without duplicates, with their chunks in [minTime, maxTime) and without deleted samples.
+ */
 export function* mergedSeries(
   blocks: readonly BlockReader[],
   minTime: number,

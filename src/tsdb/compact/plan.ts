@@ -1,4 +1,5 @@
-// Plans which blocks are compacted next, and which are deleted. Takes descriptions of blocks and returns names. Source: prometheus tsdb/compact.go, tsdb/db.go.
+// Plans which blocks are compacted next, and which are deleted. Takes descriptions of blocks and returns names.
+// Source: prometheus tsdb/compact.go, tsdb/db.go.
 import { largest, smallest } from '../../base/extremes.ts'
 import { type BlockMeta, blockHints } from '../block/meta.ts'
 
@@ -25,8 +26,8 @@ export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
 }
 
 /**
- * The blocks of a group that are to be compacted into one now, oldest first; [] if there are none. Blocks with a part of the head (stale or selected
- * series) are compacted only among themselves, so that the new block has the same hint.
+ * The blocks of a group that are to be compacted into one now, oldest first; [] if there are none.
+ * Blocks with a part of the head (stale or selected series) are compacted only among themselves, so that the new block has the same hint.
  * @param overlapping false: does not compact blocks because they overlap.
  */
 export function planCompaction(group: readonly BlockMeta[], ranges: readonly number[], overlapping = true): BlockMeta[] {
@@ -146,9 +147,10 @@ export type RetentionLimits = Readonly<{
 }>
 
 /**
- * Chooses the blocks to delete. The time of retention counts back from the end of the newest block, or from now if a wrong clock has left blocks of the future. Sizes are added
- * from the newest block to the oldest. Each shard has its own blocks. So blocks that are as old as the first one without room are deleted too: otherwise, sums over that
- * time would lack some of their series. Blocks marked as deletable are always chosen.
+ * Chooses the blocks to delete. The time of retention counts back from the end of the newest block, or from now if a wrong clock has left
+ * blocks of the future. Sizes are added from the newest block to the oldest. Each shard has its own blocks.
+ * So blocks that are as old as the first one without room are deleted too: otherwise, sums over that time would lack some of their series.
+ * Blocks marked as deletable are always chosen.
  * @returns also `roomFromMs`: there is only room for blocks that end after this time.
  */
 export function planRetention(

@@ -1,5 +1,5 @@
-// Writes extra copies of the data, with one block a window, for Thanos and other programs that reject overlapping blocks. (Each shard cuts its own blocks.)
-// The storage never reads these copies, so it loses nothing if a copy is damaged or removed.
+// Writes extra copies of the data, with one block a window, for Thanos and other programs that reject overlapping blocks. (Each shard cuts
+// its own blocks.) The storage never reads these copies, so it loses nothing if a copy is damaged or removed.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -34,7 +34,8 @@ export function wholeUlid(startMs: number, endMs: number, owner: string): string
 }
 
 /**
- * @param blocks blocks of all shards. @param headFromMs the oldest window that is still in the head of a shard. @param present names in the directory of the copies.
+ * @param blocks blocks of all shards. @param headFromMs the oldest window that is still in the head of a shard. @param present names in the
+ *   directory of the copies.
  * @param owner the external labels of this server, as text.
  */
 export function planWholeBlocks(
@@ -42,7 +43,8 @@ export function planWholeBlocks(
   { rangeMs, headFromMs, present, owner }: Readonly<{ rangeMs: number; headFromMs: number; present: ReadonlySet<string>; owner: string }>,
 ): WholeBlockPlan {
   const missing = new Map<number, WholeBlock>()
-  // A window may have a copy under another name, written before the external labels were changed. It may be in the bucket already, so no second copy is written
+  // A window may have a copy under another name, written before the external labels were changed.
+  // It may be in the bucket already, so no second copy is written
   const written = new Set(Array.from(present, ulidTimeMs))
   // The sidecar of the Prometheus that used this directory before has uploaded that server's blocks
   const others = blocks.filter(({ shard }) => shard === null)

@@ -1,5 +1,5 @@
-// Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to show ten, so names are made
-// only for the entries that are shown.
+// Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to show ten, so names
+// are made only for the entries that are shown.
 import type { Head } from './head.ts'
 import { selectSeries } from './select.ts'
 
@@ -12,7 +12,9 @@ export type Cardinality = Readonly<{
 }>
 /** `fingerprints`: for each label name, those of its pairs. Present if requested, except from nodes of older versions. */
 export type HeadCardinality = Cardinality & Readonly<{ fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
-/** Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries named there instead. */
+/**
+ * Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries named there instead.
+ */
 export type CardinalityRequest = Readonly<{
   limit: number
   least?: Readonly<Partial<Record<keyof Cardinality, number>>>
@@ -137,8 +139,9 @@ export function byValue(a: NameCount, b: NameCount): number {
 }
 
 /**
- * Finds the largest sums over several heads without fetching all their entries. An entry whose sum is large enough has, in at least one head, its share of
- * that sum. So each head first names the entries that reach this share, and then all heads are asked for the values of these entries.
+ * Finds the largest sums over several heads without fetching all their entries. An entry whose sum is large enough has, in at least one
+ * head, its share of that sum. So each head first names the entries that reach this share,
+ * and then all heads are asked for the values of these entries.
  * Heads share many label values, so these are counted by their fingerprints instead.
  * @returns labelPairs: the number of different pairs; null if there is only one head.
  */

@@ -1,4 +1,5 @@
-// Full chunks of the head. Their bytes are in segments of 1 MiB: the newest in memory, older ones in files that are read back whole when needed.
+// Full chunks of the head. Their bytes are in segments of 1 MiB: the newest in memory,
+// older ones in files that are read back whole when needed.
 //
 //   chunk in a segment, at a multiple of 16   ┌ encoding <u8> │ length, bits 16–23 <u8> │ length <u16 LE> │ data ┐    the CRC is the segment's
 //   table, one entry per full chunk           minTimes f64 │ spans u32 │ places u32 (segment << 16 | offset / 16) │ previous u32 (entry + 1, 0 = none)
@@ -55,7 +56,10 @@ export class ChunkStore {
   spans = new Uint32Array(firstCapacity)
   places = new Uint32Array(firstCapacity)
   previous = new Uint32Array(firstCapacity)
-  /** The number of samples of each chunk, so that they can be counted without its bytes. 0: it is unknown, or there are staleness markers among them. */
+  /**
+   * The number of samples of each chunk, so that they can be counted without its bytes. 0: it is unknown,
+   * or there are staleness markers among them.
+   */
   samples = new Uint16Array(firstCapacity)
   /** Number of entries in use. */
   live = 0
@@ -93,7 +97,11 @@ export class ChunkStore {
     this.#segmentBytes = segmentBytes
   }
 
-  /** Copies a chunk into the store, and returns its entry + 1. @param previous entry + 1 of the series' previous chunk. @param samples as in the column. */
+  /**
+   * Copies a chunk into the store, and returns its entry + 1.
+   * @param previous entry + 1 of the series' previous chunk.
+   * @param samples as in the column.
+   */
   add(shard: number, encoding: number, bytes: Uint8Array, minTime: number, maxTime: number, previous: number, samples = 0): number {
     let entry: number
     if (this.#free !== 0) {
@@ -186,8 +194,8 @@ export class ChunkStore {
   }
 
   /**
-   * Writes everything that is not in files yet, for a snapshot of the shard. Returns the shard's segments as they were at the first step. No chunk of the
-   * shard may be released between two steps.
+   * Writes everything that is not in files yet, for a snapshot of the shard. Returns the shard's segments as they were at the first step.
+   * No chunk of the shard may be released between two steps.
    */
   *save(shard: number): Steps<{ index: number; file: number; used: number }[]> {
     const out: { index: number; file: number; used: number }[] = []
@@ -228,9 +236,10 @@ export class ChunkStore {
   }
 
   /**
-   * Adds the chunks of many series, oldest first, and writes the newest entry of each series to `newest`, beginning at `first`. @param given as in a snapshot:
-   * the number of chunks of each series; for each chunk its time, then its span, its index in `segments`, and its unit; and its number of samples,
-   * unless the snapshot is older.
+   * Adds the chunks of many series, oldest first, and writes the newest entry of each series to `newest`,
+   * beginning at `first`. @param given as in a snapshot:
+   * the number of chunks of each series; for each chunk its time, then its span, its index in `segments`, and its unit; and its number of
+   * samples, unless the snapshot is older.
    */
   restoreAll(given: {
     counts: Uint32Array
@@ -297,7 +306,10 @@ export class ChunkStore {
     })
   }
 
-  /** To be called after a start. Files that no segment uses are removed once no snapshot can name them; unfinished files are removed at once. */
+  /**
+   * To be called after a start. Files that no segment uses are removed once no snapshot can name them;
+   * unfinished files are removed at once.
+   */
   sweep(shard: number): void {
     const owned = new Set(this.#segments.flatMap((s) => (s !== null && s.shard === shard ? [fileName(s.file)] : [])))
     const directory = this.#directoryOf(shard)
@@ -403,7 +415,8 @@ export class ChunkStore {
     new DataView(out.buffer).setUint32(used, crc32c(out, 0, used), true)
     const path = this.#path(segment)
     this.#disk.makeDirectory(this.#directoryOf(segment.shard))
-    // A snapshot may name a shorter, earlier state of this file. So the new state is written to another file, and replaces it only when it is durable
+    // A snapshot may name a shorter, earlier state of this file.
+    // So the new state is written to another file, and replaces it only when it is durable
     const file = this.#disk.open(path + temporary, 'create')
     try {
       file.write(out, 0)

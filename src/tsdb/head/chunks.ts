@@ -3,7 +3,10 @@ import type { ChunkData } from '../chunks/encode.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
 import type { Head } from './head.ts'
 
-/** The chunks that overlap the closed range, oldest first, with the samples that the open chunk has so far. Their bytes may change with the next sample. */
+/**
+ * The chunks that overlap the closed range, oldest first, with the samples that the open chunk has so far.
+ * Their bytes may change with the next sample.
+ */
 export function headChunks(head: Head, series: number, startMs: number, endMs: number): ChunkData[] {
   const { chunks } = head
   const out: ChunkData[] = []

@@ -6,8 +6,8 @@ export function nextCapacity(capacity: number, need: number): number {
 }
 
 /**
- * Gives out byte ranges in sizes from 32 B to 4 KiB. Each page has ranges of one size. An address is page × pageUnits + unit within the page. Nothing is
- * allocated on the JavaScript heap for a range.
+ * Gives out byte ranges in sizes from 32 B to 4 KiB. Each page has ranges of one size.
+ * An address is page × pageUnits + unit within the page. Nothing is allocated on the JavaScript heap for a range.
  */
 export class ByteArena {
   readonly pages: Uint8Array[] = []

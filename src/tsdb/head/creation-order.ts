@@ -1,5 +1,5 @@
-// Sorts series by their creation, which is the order of Prometheus' answers. Shards are written one after the other, so the numbers of series follow this order
-// only within a shard: within one scrape or, after a restart, in general.
+// Sorts series by their creation, which is the order of Prometheus' answers. Shards are written one after the other, so the numbers of
+// series follow this order only within a shard: within one scrape or, after a restart, in general.
 import type { Head } from './head.ts'
 
 /** Sorts by creation, and reuses `found`. Sorted series cost one look each; others cost about log2(shards) more. */
@@ -29,7 +29,10 @@ export function byCreation(head: Head, found: Uint32Array): Uint32Array {
   }
 }
 
-/** Arranges the series by shard, and keeps their order within each shard. Then there are about as many sorted runs as shards; reused numbers of removed series add a few. */
+/**
+ * Arranges the series by shard, and keeps their order within each shard. Then there are about as many sorted runs as shards; reused numbers
+ * of removed series add a few.
+ */
 function byShard(shards: Uint16Array, found: Uint32Array): Uint32Array {
   let last = 0
   for (let i = 0; i < found.length; i++) last = Math.max(last, shards[found[i]!]!)

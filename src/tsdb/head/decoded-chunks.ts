@@ -1,6 +1,6 @@
-// Samples of chunks that queries read repeatedly: dashboards read the same hours every few seconds, and decoding takes much of the time of a query over many series. An open
-// chunk is kept with the place where its decoding ended, so that only its new samples are decoded. Only chunks with equal distances between their samples are kept, because
-// they need no times.
+// Samples of chunks that queries read repeatedly: dashboards read the same hours every few seconds, and decoding takes much of the time of
+// a query over many series. An open chunk is kept with the place where its decoding ended, so that only its new samples are decoded.
+// Only chunks with equal distances between their samples are kept, because they need no times.
 //
 //   slot = number of the chunk % slots    page of 256 slots, made when one of them is used: bits u32 × 240 for each slot
 import { SampleColumns } from '../../model/samples.ts'
@@ -10,7 +10,8 @@ const slotsPerPage = 256
 /** Larger chunks are not kept. */
 const samplesMax = 120
 /**
- * A chunk loses its slot after so many reads of other chunks between two of its own. So some chunks stay kept when queries read several times more chunks than there are slots.
+ * A chunk loses its slot after so many reads of other chunks between two of its own.
+ * So some chunks stay kept when queries read several times more chunks than there are slots.
  */
 const patience = 4
 
@@ -71,7 +72,10 @@ export class DecodedChunks {
     return true
   }
 
-  /** Decodes the samples in [startMs, endMs] of an XOR chunk (see decodeXorWithin) that was not found, and keeps the chunk if it is read repeatedly. */
+  /**
+   * Decodes the samples in [startMs, endMs] of an XOR chunk (see decodeXorWithin) that was not found,
+   * and keeps the chunk if it is read repeatedly.
+   */
   read(
     chunk: number,
     bytes: Uint8Array,

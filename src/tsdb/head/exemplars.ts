@@ -36,7 +36,10 @@ export class ExemplarRing {
     return this.#newest.size
   }
 
-  /** Returns false if the exemplar is older than the newest one of its series. Accepts a repeated exemplar without storing it, and likewise one with a repeated label name. */
+  /**
+   * Returns false if the exemplar is older than the newest one of its series. Accepts a repeated exemplar without storing it, and likewise
+   * one with a repeated label name.
+   */
   add(series: number, given: Readonly<{ labels: Labels; value: number; timeMs: number; hasTime: boolean }>, nowMs: number): boolean {
     if (this.#entries.length === 0) return true
     const exemplar: Exemplar = { labels: given.labels, value: given.value, timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs }

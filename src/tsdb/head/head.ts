@@ -1,11 +1,11 @@
-// The head of a storage worker: the newest samples of all its series, in columns, with one open chunk for each series. The shards of a worker share one head, because a
-// head for each shard would repeat every label and posting list.
+// The head of a storage worker: the newest samples of all its series, in columns, with one open chunk for each series.
+// The shards of a worker share one head, because a head for each shard would repeat every label and posting list.
 //
 //   series i   labels → pair ids   open chunk: arena address, size class, first time, XOR state (its newest time and value stay when the chunk closes)
 //              full chunks: a list in the chunk store, newest first
 //
-// A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are rarer: their open chunks are objects. The head knows neither logs nor
-// threads: shards apply batches in the order of the log, and the result depends only on the batches.
+// A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are rarer: their open chunks are objects.
+// The head knows neither logs nor threads: shards apply batches in the order of the log, and the result depends only on the batches.
 import { viewOf } from '../../base/byte-ranges.ts'
 import { assert } from '../../base/assert.ts'
 import type { ByteWriter } from '../../base/bytes.ts'
@@ -78,7 +78,10 @@ export class Head {
   hashes = new Uint32Array(firstCapacity)
   firstTimes = new Float64Array(firstCapacity)
   readonly #open = new OpenFloats(firstCapacity)
-  /** States of the open chunks. `times` always has the newest time of a series; `values` has the bits of its newest float, also when its chunk has closed. */
+  /**
+   * States of the open chunks. `times` always has the newest time of a series; `values` has the bits of its newest float,
+   * also when its chunk has closed.
+   */
   readonly xor = this.#open.xor
   /** Number of refs that publishers and others have to each series. Only series without refs are removed. */
   holders = new Uint16Array(firstCapacity)
@@ -184,8 +187,10 @@ export class Head {
   // ---- samples
 
   /**
-   * Appends the float at `index` of the columns. Takes columns instead of numbers, because V8 allocates an object for each double in a call that it does not inline.
-   * @param times ms. @param bits two numbers for each value, the lower half first, so that the staleness marker survives. @param isWithinBounds false: the sample is too old.
+   * Appends the float at `index` of the columns.
+   * Takes columns instead of numbers, because V8 allocates an object for each double in a call that it does not inline.
+   * @param times ms. @param bits two numbers for each value, the lower half first, so that the staleness marker survives. @param
+   *   isWithinBounds false: the sample is too old.
    */
   append(series: number, times: Float64Array, bits: Uint32Array, index: number, isWithinBounds: boolean): Outcome {
     const { xor } = this
@@ -217,8 +222,8 @@ export class Head {
   }
 
   /**
-   * Appends samples [from, to) of the columns, all of one series, to its open chunk, until one needs more than that, such as a staleness marker: `append` takes it. They must be
-   * within bounds.
+   * Appends samples [from, to) of the columns, all of one series, to its open chunk, until one needs more than that, such as a staleness
+   * marker: `append` takes it. They must be within bounds.
    * @returns the index of that sample, or `to`.
    */
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number): number {
@@ -537,7 +542,10 @@ export class Head {
     return this.#histograms
   }
 
-  /** Restores open chunks from a snapshot: one after the other, each in whole words. The XOR states of the series, which begin with `first`, have been restored before. */
+  /**
+   * Restores open chunks from a snapshot: one after the other, each in whole words. The XOR states of the series, which begin with `first`,
+   * have been restored before.
+   */
   restoreOpenChunks(first: number, words: Uint32Array): void {
     this.#open.restore(first, this.count, words)
   }
@@ -554,9 +562,10 @@ export class Head {
   }
 
   /**
-   * Adds the series of a snapshot, and returns the number of the first; the others follow it. The caller sets their columns. They cannot be found before `index` is called or,
-   * if the head has been in use, `indexFrom`.
-   * @param labels for each series, the number of its pairs and their indexes in `pairs`, which has ids of this head. @param uses number of series with each of the pairs.
+   * Adds the series of a snapshot, and returns the number of the first; the others follow it. The caller sets their columns.
+   * They cannot be found before `index` is called or, if the head has been in use, `indexFrom`.
+   * @param labels for each series, the number of its pairs and their indexes in `pairs`, which has ids of this head. @param uses number of
+   *   series with each of the pairs.
    */
   restoreSeries(shard: number, hashes: Uint32Array, labels: Uint32Array, pairs: Uint32Array, uses: Uint32Array): number {
     const n = hashes.length

@@ -1,4 +1,5 @@
-// The label sets of series that queries have returned. A later query gets the same objects, which saves making them, and finds what was made from them (src/model/label-texts.ts).
+// The label sets of series that queries have returned. A later query gets the same objects, which saves making them, and finds what was
+// made from them (src/model/label-texts.ts).
 import { labelTexts } from '../../model/label-texts.ts'
 import type { Labels } from '../../model/labels.ts'
 

@@ -1,4 +1,5 @@
-// The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer stays the same until a series is added or removed.
+// The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer stays the same until
+// a series is added or removed.
 import type { Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { byCreation } from './creation-order.ts'
@@ -65,7 +66,10 @@ class KnownSelections {
     return selection
   }
 
-  /** The function that gives the labels with these names. @param make makes it. Series that have the same labels should get the same object. */
+  /**
+   * The function that gives the labels with these names.
+   * @param make makes it. Series that have the same labels should get the same object.
+   */
   someLabels(
     { series, someLabels }: Selection,
     names: readonly string[],

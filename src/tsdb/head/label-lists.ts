@@ -5,7 +5,10 @@ import { assert } from '../../base/assert.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
 
 const pageBits = 16
-/** Entries of the first page that are used. They are so few that the second page begins before V8 optimizes the functions here (see firstCapacity); memory that is never written costs nothing. */
+/**
+ * Entries of the first page that are used. They are so few that the second page begins before V8 optimizes the functions here (see
+ * firstCapacity); memory that is never written costs nothing.
+ */
 const firstPageEntries = 256
 /** A series cannot have more pairs than this. */
 export const labelPageEntries = 1 << pageBits
@@ -60,7 +63,10 @@ export class LabelLists {
     ;(this.#free[count] ??= []).push(at)
   }
 
-  /** Sets the lists of `n` series, beginning with `first`. @param lists for each series, the number of its pairs and their indexes in `pairs`. */
+  /**
+   * Sets the lists of `n` series, beginning with `first`.
+   * @param lists for each series, the number of its pairs and their indexes in `pairs`.
+   */
   setAll(first: number, n: number, lists: Uint32Array, pairs: Uint32Array): void {
     const places = this.#at
     let page = this.#pages.at(-1) ?? new Uint32Array(0)

@@ -1,5 +1,5 @@
-// Stores each distinct pair of label name and value of a storage worker once. A series is then a short list of pair ids, and each posting list belongs
-// to a pair id. A pair is stored and found by its canonical label bytes, without making a string.
+// Stores each distinct pair of label name and value of a storage worker once. A series is then a short list of pair ids, and each posting
+// list belongs to a pair id. A pair is stored and found by its canonical label bytes, without making a string.
 //
 //   arena    Uint8Array   pair bytes one after the other          starts, lengths  Uint32Array[pairs]; length 0 = the id is free
 //   table    Uint32Array  open addressing: pair id + 1, 0 = free  hashes           Uint32Array[pairs]

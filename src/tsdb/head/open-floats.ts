@@ -53,8 +53,9 @@ export class OpenFloats {
       xor.clear(series)
       this.#decoded.forget(series)
     } else {
-      // A sample of a steady series needs two bits. So the chunk must not grow to make room for a sample of the largest size. All three conditions are evaluated from
-      // the second sample on: if one were first reached at the third sample, V8 would discard its optimized code.
+      // A sample of a steady series needs two bits. So the chunk must not grow to make room for a sample of the largest size.
+      // All three conditions are evaluated from the second sample on: if one were first reached at the third sample,
+      // V8 would discard its optimized code.
       const sameHigh = xor.values[series * 2] === highAt(bits, index)
       const sameLow = xor.values[series * 2 + 1] === bits[index * 2]
       const sameStep = times[index]! - xor.times[series]! === xor.deltas[series]
@@ -67,7 +68,10 @@ export class OpenFloats {
     appendXor(xor, series, this.arena.page(address), this.arena.offset(address), times, bits, index)
   }
 
-  /** Appends samples [from, to) of the columns as long as they are usual and before `endMs`. @returns the index of the first that is not: see appendXorRun. */
+  /**
+   * Appends samples [from, to) of the columns as long as they are usual and before `endMs`.
+   * @returns the index of the first that is not: see appendXorRun.
+   */
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number, endMs: number): number {
     let next = from
     for (;;) {
@@ -106,7 +110,8 @@ export class OpenFloats {
         if (this.appendRun(series, times, bits, i, i + 1, chunkTimeMax) === i) break
         continue
       }
-      // Most series have the same value in every scrape. The bits of such a sample are zeros, as are those behind a chunk, so only the count is written
+      // Most series have the same value in every scrape.
+      // The bits of such a sample are zeros, as are those behind a chunk, so only the count is written
       const page = arena.page(addresses[series]!)
       const base = arena.offset(addresses[series]!)
       page[base] = (count + 1) >>> 8
@@ -163,7 +168,10 @@ export class OpenFloats {
     this.arena.release(this.#addresses[series]!, this.#classes[series]!)
   }
 
-  /** Restores the open chunks of series [first, end) from a snapshot: one after the other, each in whole words. Their states have been restored before. */
+  /**
+   * Restores the open chunks of series [first, end) from a snapshot: one after the other, each in whole words.
+   * Their states have been restored before.
+   */
   restore(first: number, end: number, words: Uint32Array): void {
     const { arena, xor } = this
     for (let series = first, from = 0; series < end; series++) {

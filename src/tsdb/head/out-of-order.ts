@@ -1,9 +1,11 @@
-// Late samples: those older than the newest sample of their series, but within the out-of-order window. Only series with late samples have an entry here.
+// Late samples: those older than the newest sample of their series, but within the out-of-order window.
+// Only series with late samples have an entry here.
 //
 //   series ─▶ open samples, sorted as they come, at most 32 ─▶ chunks in the chunk store, a list of their own, newest first
 //
-// Chunks of one series may overlap each other and the chunks of samples in order, so readers sort. If two samples have the same time, the first one to arrive
-// counts, whenever chunks are closed. Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
+// Chunks of one series may overlap each other and the chunks of samples in order, so readers sort.
+// If two samples have the same time, the first one to arrive counts, whenever chunks are closed.
+// Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
 import type { Histogram } from '../../model/histogram.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -81,7 +83,10 @@ export class OutOfOrder {
     return true
   }
 
-  /** Takes over a list of in-order chunks. They go behind the series' late chunks, because in-order samples count first. @param newest entry + 1; 0: none. */
+  /**
+   * Takes over a list of in-order chunks. They go behind the series' late chunks, because in-order samples count first.
+   * @param newest entry + 1; 0: none.
+   */
   adopt(shard: number, series: number, newest: number): void {
     if (newest === 0) return
     const late = this.#series.get(series)

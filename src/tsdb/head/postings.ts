@@ -1,5 +1,5 @@
-// Posting lists: for each pair id, the series that have the pair, ascending. A list of one series is in its own entry, a short list in an arena of ranges whose
-// sizes are powers of two, and a long list in a typed array of its own.
+// Posting lists: for each pair id, the series that have the pair, ascending. A list of one series is in its own entry, a short list in an
+// arena of ranges whose sizes are powers of two, and a long list in a typed array of its own.
 //
 //   lengths  Uint32Array[pairs]      places  Uint32Array[pairs]   length 1: the series; ≤ longest: arena address; else index into `long`
 import { firstCapacity, growTo, lengthen } from '../../base/grow-column.ts'
@@ -73,7 +73,10 @@ export class Postings {
     }
   }
 
-  /** Builds all lists at once, when there are none yet, from the pairs in `lists` of all series below `series`. There must be as many as were expected. */
+  /**
+   * Builds all lists at once, when there are none yet, from the pairs in `lists` of all series below `series`.
+   * There must be as many as were expected.
+   */
   build(series: number, pairs: number, lists: LabelLists): void {
     this.#hold(pairs)
     const lengths = this.#lengths
@@ -194,7 +197,10 @@ function rangeEntries(n: number): number {
 
 const empty = new Uint32Array(0)
 
-/** Writes the entries that both ascending lists have to `out`, which may be the memory of `a`. Returns their number. Skips quickly through a much longer list. */
+/**
+ * Writes the entries that both ascending lists have to `out`, which may be the memory of `a`. Returns their number.
+ * Skips quickly through a much longer list.
+ */
 export function intersect(a: Uint32Array, b: Uint32Array, out: Uint32Array): number {
   if (a.length > b.length) return intersect(b, a, out)
   let n = 0

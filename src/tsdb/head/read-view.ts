@@ -1,9 +1,10 @@
-// The view of the data that a query keeps while it pauses. Meanwhile records are applied, the head is cut into blocks, and blocks are compacted. The query still sees
-// the data as of its first pause. A query that never pauses needs no view, and costs nothing.
+// The view of the data that a query keeps while it pauses. Meanwhile records are applied, the head is cut into blocks, and blocks are
+// compacted. The query still sees the data as of its first pause. A query that never pauses needs no view, and costs nothing.
 //
-// Samples that arrive in order are newer than all others of their series, so a copy of the newest times is enough to hide them. Late samples are not hidden, as in
-// Prometheus. Neither are samples that arrived after the first pause and are in a block already; this is rare, because a window is cut only when half its length has
-// passed since. When data is removed or moved, the query selects its series again, and keeps their numbers and labels.
+// Samples that arrive in order are newer than all others of their series, so a copy of the newest times is enough to hide them.
+// Late samples are not hidden, as in Prometheus. Neither are samples that arrived after the first pause and are in a block already; this is
+// rare, because a window is cut only when half its length has passed since. When data is removed or moved, the query selects its series
+// again, and keeps their numbers and labels.
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { SampleColumns, SeriesSet } from '../../model/samples.ts'

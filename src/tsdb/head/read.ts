@@ -32,8 +32,8 @@ export function readNewest(head: Head, series: number, startMs: number, endMs: n
 }
 
 /**
- * Appends the samples of a series, or one sample that stands for all of them, with their number as its weight. Full chunks are then not read, which after a start are only in
- * files.
+ * Appends the samples of a series, or one sample that stands for all of them, with their number as its weight.
+ * Full chunks are then not read, which after a start are only in files.
  */
 export function readCount(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns, capMs = Infinity): void {
   const count = head.outOfOrder.size > 0 ? -1 : countWhole(head, series, startMs, Math.min(endMs, capMs))

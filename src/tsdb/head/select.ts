@@ -1,4 +1,5 @@
-// Finds the series that match a selector. The shortest posting lists come first; the remaining matchers are tested for each series by its pair ids.
+// Finds the series that match a selector. The shortest posting lists come first;
+// the remaining matchers are tested for each series by its pair ids.
 import type { CompiledMatcher } from '../../model/matching.ts'
 import type { Head } from './head.ts'
 import { intersect } from './postings.ts'

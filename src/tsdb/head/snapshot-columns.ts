@@ -1,5 +1,6 @@
-// Copies the series of a shard for a snapshot, in small functions that handle one series each. V8 would compile a long function with several loops once for each of its
-// loops, and completely every time, which would be most of the cost of a snapshot in the first minutes of a process.
+// Copies the series of a shard for a snapshot, in small functions that handle one series each.
+// V8 would compile a long function with several loops once for each of its loops, and completely every time, which would be most of the
+// cost of a snapshot in the first minutes of a process.
 import { ByteWriter } from '../../base/bytes.ts'
 import { growTo } from '../../base/grow-column.ts'
 import { freeColumn, type ShortLivedColumns } from '../../base/short-lived-columns.ts'
@@ -134,7 +135,10 @@ export class LabelColumns implements MemberColumns {
   }
 }
 
-/** The full chunks of each series, oldest first, without chunks that are lost to damage. All series are first added to the counter, then to the columns. */
+/**
+ * The full chunks of each series, oldest first, without chunks that are lost to damage.
+ * All series are first added to the counter, then to the columns.
+ */
 export class FullChunkColumns implements MemberColumns {
   readonly counter: FullChunkCounter
   times = new Float64Array(0)
@@ -205,7 +209,10 @@ class FullChunkCounter implements MemberColumns {
   }
 }
 
-/** The open chunks as they were at the first step. Later samples are behind the recorded positions, except for the count in the first two bytes. */
+/**
+ * The open chunks as they were at the first step.
+ * Later samples are behind the recorded positions, except for the count in the first two bytes.
+ */
 export class OpenChunkBytes implements MemberColumns {
   readonly words: Uint32Array
   readonly #bytes: Uint8Array

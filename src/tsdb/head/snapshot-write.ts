@@ -1,4 +1,5 @@
-// Writes a shard's snapshot (format: snapshot.ts) in steps, while new records are applied. The file has the state of the shard at the first step.
+// Writes a shard's snapshot (format: snapshot.ts) in steps, while new records are applied.
+// The file has the state of the shard at the first step.
 //
 //   first step   copies the list of series, their columns and refs, and late samples
 //   later steps  labels and lists of full chunks: only a removal changes them, and then the caller starts again
@@ -35,8 +36,9 @@ const seriesPerStep = 4096
 const bytesPerStep = 256 << 10
 
 /**
- * Calls `write` with the bytes of the file, without the checksum, part by part; a part is valid during the call. Also saves the segments of the chunk store, so that everything
- * that the snapshot names is on disk. Returns the number of series. No sample or series of the shard may be removed between two steps.
+ * Calls `write` with the bytes of the file, without the checksum, part by part; a part is valid during the call.
+ * Also saves the segments of the chunk store, so that everything that the snapshot names is on disk. Returns the number of series.
+ * No sample or series of the shard may be removed between two steps.
  * @param packs whether to spend time on a smaller file.
  */
 export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Uint8Array) => void, packs = true): Steps<number> {

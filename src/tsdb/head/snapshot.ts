@@ -1,4 +1,5 @@
-// The format of a snapshot, which has the state of a shard at one offset of the log in one file. Recovery loads it and applies the log from there. Written by snapshot-write.ts.
+// The format of a snapshot, which has the state of a shard at one offset of the log in one file.
+// Recovery loads it and applies the log from there. Written by snapshot-write.ts.
 //
 //   ┌ magic "PHSN" u32 │ version 3 u32 │ series u32 │ full chunks u32 │ section*, packed (snapshot-pack.ts) │ CRC-32 of all before, u32 ┐
 //   section   length u32 │ 0 u32 │ bytes │ zeroes to a multiple of 8
@@ -6,13 +7,15 @@
 //   pairs     canonical bytes of the label pairs its series use, each with a length <uvarint>, by local number
 //   labels    u32: per series the count of its pairs and their local numbers
 //   columns   hashes u32 │ firstTimes f64 │ xor: counts u16, positions u32, times f64, deltas f64, windows u16, values u32×2
-//   open      bytes of the open XOR chunks, one after the other, each filled up to a multiple of 4 (their lengths follow from the positions)
+//   open      bytes of the open XOR chunks, one after the other,
+//             each filled up to a multiple of 4 (their lengths follow from the positions)
 //   chunks    u32 per series: how many full chunks, oldest first; then per chunk minTime f64, and span u32, segment u32, unit u32
 //   refs      per publisher u32: ref → local series + 1
 //   created   f64 per series, µs; missing in older ones
 //   meta      msgpack: shard, applied, times, publishers' ids and sequences, segments, open histograms, exemplars
 //
-// Versions 1 and 2 can be read as well. In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of meta first, with their bytes behind
+// Versions 1 and 2 can be read as well. In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of
+// meta first, with their bytes behind
 // `length u32 │ zeroes to a multiple of 8`; its open chunks have no gaps between them, and its checksum is CRC-32C.
 import { Packr } from 'msgpackr/pack'
 import { ByteReader } from '../../base/bytes.ts'
@@ -43,7 +46,10 @@ export type PublisherState = Readonly<{ id: number; lastSequence: number; refs: 
 export type ShardState = Readonly<{
   shard: number
   applied: number
-  /** Offset where the log begins, and since when samples of which age have arrived (actors/storage-shard/worker/arrivals.ts). Missing in older snapshots. */
+  /**
+   * Offset where the log begins, and since when samples of which age have arrived (actors/storage-shard/worker/arrivals.ts).
+   * Missing in older snapshots.
+   */
   log?: number
   arrivals?: Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
   /** Samples before this time may be missing. Undefined: none are missing. */
@@ -68,7 +74,10 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     histograms: readonly Readonly<{ series: number; isFloat: boolean; bytes: Uint8Array }>[]
     /** Missing if no start time is known. Older versions ignore it. */
     starts?: StartState
-    /** For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have staleness markers. Missing in older snapshots. */
+    /**
+     * For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have staleness markers.
+     * Missing in older snapshots.
+     */
     samples?: Uint16Array
     marked?: readonly number[]
     /** Missing if the shard has no late samples. */
@@ -130,7 +139,8 @@ export function partsOf(bytes: Uint8Array): Parts {
 }
 
 /**
- * Adds the series of a checked snapshot to the head. After all snapshots, `index` of the head is to be called. Keeps no reference to `bytes`.
+ * Adds the series of a checked snapshot to the head. After all snapshots, `index` of the head is to be called.
+ * Keeps no reference to `bytes`.
  * Throws PromhiveError STORAGE_CORRUPT if the parts contradict each other.
  */
 export function restoreSnapshot(head: Head, bytes: Uint8Array): ShardState {

@@ -1,4 +1,5 @@
-// Start times of samples in the head (`--enable-feature=st-storage`). The start time of a counter changes only when the counter is reset. So each series has a list of runs:
+// Start times of samples in the head (`--enable-feature=st-storage`). The start time of a counter changes only when the counter is reset.
+// So each series has a list of runs:
 // a start time, and the first sample to which it applies. Chunks of the head have no start times; chunks of blocks have.
 //
 //   newest run    starts[series], from the sample at since[series] on      earlier runs    from, start, from, start, …  ascending; few series have any

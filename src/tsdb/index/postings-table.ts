@@ -1,5 +1,5 @@
-// The postings offset table of an index, which leads from a label pair to its posting list. The table stays in the file. Memory holds the position of every 32nd value of
-// each name. Tables of version 1 are not sorted, and are kept in memory as a whole.
+// The postings offset table of an index, which leads from a label pair to its posting list. The table stays in the file.
+// Memory holds the position of every 32nd value of each name. Tables of version 1 are not sorted, and are kept in memory as a whole.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { compareBytes, Cursor } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'

@@ -1,5 +1,5 @@
-// Reads an index file of version 1, 2 or 3 (layout: format.ts) through the page cache. Tables are read and checked when they are first needed; posting lists and
-// series are checked each time they are read.
+// Reads an index file of version 1, 2 or 3 (layout: format.ts) through the page cache.
+// Tables are read and checked when they are first needed; posting lists and series are checked each time they are read.
 import { crc32c } from '../../base/crc32c.ts'
 import type { Labels } from '../../model/labels.ts'
 import { corrupt } from '../block/corrupt.ts'

@@ -1,4 +1,5 @@
-// Finds the series of an index that match a selector. The shortest posting lists come first. Matchers that would need many lists are tested on the remaining series instead.
+// Finds the series of an index that match a selector. The shortest posting lists come first.
+// Matchers that would need many lists are tested on the remaining series instead.
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { intersect } from '../head/postings.ts'
 import { type IndexReader, SeriesEntry } from './reader.ts'

@@ -1,5 +1,6 @@
-// Writes an index file (version 2; layout: format.ts). Series arrive sorted by labels. In the file, the symbols come before the series, but they are known only when all
-// series have arrived. So series are first written to a temporary file, with symbols numbered as they appear, and copied at the end.
+// Writes an index file (version 2; layout: format.ts). Series arrive sorted by labels.
+// In the file, the symbols come before the series, but they are known only when all series have arrived.
+// So series are first written to a temporary file, with symbols numbered as they appear, and copied at the end.
 //
 //   add ──▶ spill: labels <uvarint> │ symbol ids <uvarint> … │ length <uvarint> │ chunk list as in the index
 //   finish ─▶ symbols sorted ─▶ series ─▶ postings, as many label names at a time as a budget of entries allows ─▶ tables
@@ -187,7 +188,10 @@ function isPause(i: number): boolean {
   return (i & (stepLength - 1)) === 0
 }
 
-/** Writes the posting lists of one name, by a counting sort over its values that keeps the order of series. `counts` is zero before and after. */
+/**
+ * Writes the posting lists of one name, by a counting sort over its values that keeps the order of series.
+ * `counts` is zero before and after.
+ */
 function* writeName(
   file: FileWriter,
   name: number,

@@ -1,4 +1,5 @@
-// Combines the head and the blocks of a worker for queries. Series with the same labels become one series, and samples with the same time one sample.
+// Combines the head and the blocks of a worker for queries.
+// Series with the same labels become one series, and samples with the same time one sample.
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileMatchers } from '../../model/matching.ts'
@@ -33,7 +34,10 @@ export interface SeriesPart {
   ): PartSet
 }
 
-/** `view`: the view of a query that pauses. `shards`: only series of the shards marked with 1; null: all. `fromMs`: leaves out older samples of the storage. */
+/**
+ * `view`: the view of a query that pauses. `shards`: only series of the shards marked with 1; null: all.
+ * `fromMs`: leaves out older samples of the storage.
+ */
 export type SourceScope = Readonly<{ view?: ReadView | null; shards?: Uint8Array | null; fromMs?: number }>
 
 type HeadReader = (...given: Required<Parameters<typeof readSeries>>) => void
@@ -122,8 +126,8 @@ function headIds(head: Head, found: Uint32Array, ids: LabelIds): (index: number,
 }
 
 /**
- * Calls `parts` for every select, so that new and compacted blocks are used. Among samples with the same time, that of the last part counts, which must be the one that was
- * first in the log.
+ * Calls `parts` for every select, so that new and compacted blocks are used. Among samples with the same time, that of the last part
+ * counts, which must be the one that was first in the log.
  */
 export function mergedSource(head: Head, parts: () => readonly SeriesPart[], scope: SourceScope = {}): SeriesSource {
   const { view = null, fromMs = -Infinity } = scope

@@ -1,5 +1,5 @@
-// Reads the head of a Prometheus: the samples in wal/, chunks_head/ and wbl/ that are not in blocks yet. Used once, when Promhive takes over a data directory, and
-// by the tools that print one. Source: prometheus tsdb/head_wal.go.
+// Reads the head of a Prometheus: the samples in wal/, chunks_head/ and wbl/ that are not in blocks yet.
+// Used once, when Promhive takes over a data directory, and by the tools that print one. Source: prometheus tsdb/head_wal.go.
 //
 //   pass 1   wal: series, deletions, metadata      ─▶ labels by reference
 //   pass 2   chunks_head, then wal                 ─▶ samples, per series in time order
@@ -42,7 +42,8 @@ export type ImportOptions = Readonly<{
   /** Leaves out earlier samples, because they are in blocks. Does not apply to late samples. */
   fromMs?: number
   /**
-   * Passes samples in slices of this length, oldest first, for sinks that refuse samples that are too old compared with others. Late samples come last, in one slice.
+   * Passes samples in slices of this length, oldest first, for sinks that refuse samples that are too old compared with others.
+   * Late samples come last, in one slice.
    * All files are read again for each slice. Default: one slice.
    */
   sliceMs?: number

@@ -42,8 +42,9 @@ export function logSegments(disk: Disk, directory: string): string[] {
 }
 
 /**
- * Detects a segment of a checkpoint that was cut off. Segments of checkpoints are closed before the checkpoint gets its name, which fills up their last page. Like Prometheus, the caller
- * then reads what is left of the segment, and the log behind it. Returns null if the segment is whole.
+ * Detects a segment of a checkpoint that was cut off. Segments of checkpoints are closed before the checkpoint gets its name, which fills
+ * up their last page. Like Prometheus, the caller then reads what is left of the segment, and the log behind it.
+ * Returns null if the segment is whole.
  */
 export function checkpointCut(disk: Disk, path: string): LogDamage | null {
   const { sizeBytes } = disk.stat(path)
@@ -56,7 +57,8 @@ export type LogEntry = Readonly<{ path: string; offset: number; bytes: Uint8Arra
 
 /**
  * All records of the segments.
- * @returns the error that ended the reading, or else a cut that did not end it, or null. A segment that ends after a whole record is not damaged.
+ * @returns the error that ended the reading, or else a cut that did not end it, or null.
+ *   A segment that ends after a whole record is not damaged.
  */
 export function* readLog(disk: Disk, segments: readonly string[], decompress: Decompressors): Generator<LogEntry, LogDamage | null> {
   let cut: LogDamage | null = null

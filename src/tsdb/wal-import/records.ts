@@ -2,8 +2,8 @@
 //
 //   1 series   2, 11 floats   3 deletions   4 exemplars   5 markers (wbl)   6 metadata   7, 9, 12 integer histograms   8, 10, 13 float histograms
 //
-// Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints, a series that is relative to the previous entry,
-// and a start time for each entry: marker 0 none, 1 the same as before, 2 relative to the first.
+// Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints, a series that is
+// relative to the previous entry, and a start time for each entry: marker 0 none, 1 the same as before, 2 relative to the first.
 import { ByteReader } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../model/histogram.ts'
@@ -27,7 +27,8 @@ export interface RecordSink {
 const entriesMax = 1 << 24
 
 /**
- * Skips unknown types, as Prometheus does. The caller reports them, because a flipped bit can make a compressed record look like an unknown type.
+ * Skips unknown types, as Prometheus does.
+ * The caller reports them, because a flipped bit can make a compressed record look like an unknown type.
  * @returns the type if it is unknown, otherwise null.
  * @throws PromhiveError DECODE; the entries before the damage have been passed to the sink.
  */

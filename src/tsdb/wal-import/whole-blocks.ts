@@ -1,4 +1,5 @@
-// Finds the blocks of a Prometheus that are complete for their time. Samples of the head up to the end of the newest such block are in blocks.
+// Finds the blocks of a Prometheus that are complete for their time.
+// Samples of the head up to the end of the newest such block are in blocks.
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { equals } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
@@ -15,8 +16,8 @@ import type { Decompressors } from './log.ts'
 const seriesLookedAt = 32
 
 /**
- * Prometheus marks blocks of late samples, but the mark is lost when it merges two of them. So if the newest block lacks many samples that the head has
- * for its time, it is treated as such a block.
+ * Prometheus marks blocks of late samples, but the mark is lost when it merges two of them.
+ * So if the newest block lacks many samples that the head has for its time, it is treated as such a block.
  */
 export function wholeBlocks(disk: Disk, dataDirectory: string, decompress: Decompressors, blocks: readonly BlockReader[]): BlockReader[] {
   const whole = blocks.filter(({ meta }) => !isPartOfWindow(meta)).sort((a, b) => a.meta.maxTime - b.meta.maxTime)
@@ -28,7 +29,9 @@ export function wholeBlocks(disk: Disk, dataDirectory: string, decompress: Decom
   }
 }
 
-/** True if more than a fourth of the head's samples for the time of the block are not in it. Some may be missing because they were refused. */
+/**
+ * True if more than a fourth of the head's samples for the time of the block are not in it. Some may be missing because they were refused.
+ */
 function lacksHead(block: BlockReader, disk: Disk, dataDirectory: string, decompress: Decompressors): boolean {
   const { minTime, maxTime } = block.meta
   const labels: Labels[] = []
@@ -55,7 +58,10 @@ function lacksHead(block: BlockReader, disk: Disk, dataDirectory: string, decomp
   return missing * 4 > there + missing
 }
 
-/** Returns a function that tells whether a block has a sample of the series at a time, or had it before a deletion: deleted samples must not come back. */
+/**
+ * Returns a function that tells whether a block has a sample of the series at a time, or had it before a deletion:
+ * deleted samples must not come back.
+ */
 function holdsOf(block: BlockReader, labels: Labels): (time: number) => boolean {
   const matchers = Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[i * 2]!, labels[i * 2 + 1]!))
   const columns = new SampleColumns()

@@ -1,4 +1,5 @@
-// Makes the colours in a dashboard's file readable on this page. If a colour has too little contrast to the background, it is made darker or lighter.
+// Makes the colours in a dashboard's file readable on this page.
+// If a colour has too little contrast to the background, it is made darker or lighter.
 type Rgb = readonly [red: number, green: number, blue: number]
 
 const hues: Readonly<Record<string, Rgb>> = {

@@ -1,4 +1,5 @@
-// Finds restarts, new versions and firing alerts for all panels of a page, with one query for each kind. Each panel shows those that concern it.
+// Finds restarts, new versions and firing alerts for all panels of a page, with one query for each kind.
+// Each panel shows those that concern it.
 import { useEffect, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'

@@ -18,7 +18,10 @@ export type Ask = Readonly<{
   stepMs: number
 }>
 
-/** The time range of a panel, which may differ from that of the page: the last hour, or the day before. As in Grafana, a panel's own range only applies if the page's range ends now. */
+/**
+ * The time range of a panel, which may differ from that of the page: the last hour, or the day before.
+ * As in Grafana, a panel's own range only applies if the page's range ends now.
+ */
 export function timeOfPanel({ timeFrom, timeShift }: Pick<PanelData, 'timeFrom' | 'timeShift'>, page: Shown, scope: Scope): Shown {
   const own = readable(timeFrom, scope).trim()
   const length =

@@ -1,5 +1,5 @@
-// Calculates the step of queries, and the durations that expressions derive from it. The formulas are those of Grafana, so a dashboard shows the
-// same curves in both.
+// Calculates the step of queries, and the durations that expressions derive from it.
+// The formulas are those of Grafana, so a dashboard shows the same curves in both.
 import { durationMs, durationOf, oneUnit } from './times.ts'
 
 /** Steps up to the first number are rounded to the second. */

@@ -1,4 +1,5 @@
-// Colours of the page for drawings on a canvas. They are read once for each theme, because reading a colour makes the browser compute the layout of the page.
+// Colours of the page for drawings on a canvas.
+// They are read once for each theme, because reading a colour makes the browser compute the layout of the page.
 import { useEffect, useState } from 'preact/hooks'
 import { colorNamed, onThemeChange } from '../theme.ts'
 import { readColor, type Theme } from './colors.ts'

@@ -1,4 +1,5 @@
-// /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were sent, suppressed or lost.
+// /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were sent,
+// suppressed or lost.
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'

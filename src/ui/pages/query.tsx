@@ -1,5 +1,5 @@
-// /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a panel
-// with several expressions repeats g0.expr.
+// /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a
+// panel with several expressions repeats g0.expr.
 import { go, useAddress } from '../address.ts'
 import { largest } from '../extremes.ts'
 import { useLater } from '../later.ts'

@@ -1,4 +1,5 @@
-// /targets: errors grouped by reason, then all pools with their targets. The server filters and counts targets, because there may be a hundred thousand.
+// /targets: errors grouped by reason, then all pools with their targets.
+// The server filters and counts targets, because there may be a hundred thousand.
 import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { useState } from 'preact/hooks'
 import { useChoices, useParameter } from '../address.ts'

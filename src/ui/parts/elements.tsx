@@ -58,7 +58,10 @@ export const MetricName = ({ name }: { name: string }) =>
     </Fragment>
   ))
 
-/** Shows a text from outside. Of a long text only the beginning is shown, with a button for the rest. @param most number of characters at the beginning. */
+/**
+ * Shows a text from outside. Of a long text only the beginning is shown, with a button for the rest.
+ * @param most number of characters at the beginning.
+ */
 export function Long({ text, most = 300 }: { text: string; most?: number }) {
   const [isOpen, setOpen] = useState(false)
   // If only a few more characters are missing, they take no more room than the button

@@ -42,7 +42,8 @@ export function Expression(props: Props) {
           run: () => latest.current.run(),
           cancel: () => latest.current.cancel(),
         })
-        // If the user is typing, the editor takes over the focus and the position at once, because the next key may follow immediately. Only a visible element can get the focus
+        // If the user is typing, the editor takes over the focus and the position at once, because the next key may follow immediately.
+        // Only a visible element can get the focus
         if (plain !== null && document.activeElement === plain) {
           place.current.hidden = false
           editor.current.focus(plain.selectionStart, plain.selectionEnd)

@@ -30,7 +30,9 @@ export type PlotProps = Readonly<{
   shades?: readonly Shade[]
   zoom?: (startMs: number, endMs: number) => void
   looks?: readonly Look[]
-  /** Called with the index of the time under the pointer; null if there is none. If it is given, the arrow keys also move through the times. */
+  /**
+   * Called with the index of the time under the pointer; null if there is none. If it is given, the arrow keys also move through the times.
+   */
   pointed?: (at: number | null) => void
   /** Unit of the values, with Grafana's name. */
   unit?: string

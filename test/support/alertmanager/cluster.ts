@@ -1,5 +1,5 @@
-// Alertmanagers that gossip, in virtual time: the production code over simulated sockets, disks and clocks, with a Prometheus that sends them alerts
-// and one telephone that they all ring.
+// Alertmanagers that gossip, in virtual time: the production code over simulated sockets, disks and clocks, with a Prometheus that sends
+// them alerts and one telephone that they all ring.
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { defaultGossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer, type GossipPeer } from '../../../cluster/gossip/peer.ts'

@@ -1,4 +1,5 @@
-// Peers that notify, in virtual time: their dispatcher and pipeline are real, the notification log is one for all, receivers note what they hear.
+// Peers that notify, in virtual time: their dispatcher and pipeline are real, the notification log is one for all,
+// receivers note what they hear.
 import { Dispatcher } from '../../../actors/route/dispatcher.ts'
 import { AlertStore } from '../../../src/alerting/alerts/alert-store.ts'
 import { completeAlert } from '../../../src/alerting/alerts/posted-alert.ts'

@@ -1,4 +1,5 @@
-// Microsoft's emulator of Azure Blob Storage for tests, on a free port of loopback, with its data in memory. AZURITE=… names another program than the one on PATH.
+// Microsoft's emulator of Azure Blob Storage for tests, on a free port of loopback, with its data in memory.
+// AZURITE=… names another program than the one on PATH.
 import { freePort, missingPrograms, Process, until } from '../processes.ts'
 
 const program = process.env['AZURITE'] ?? 'azurite-blob'

@@ -1,4 +1,5 @@
-// A real S3 server for tests, on a free port of loopback, with its data in a temporary directory. MINIO=… names another program than the one on PATH.
+// A real S3 server for tests, on a free port of loopback, with its data in a temporary directory.
+// MINIO=… names another program than the one on PATH.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/model/http-options.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'

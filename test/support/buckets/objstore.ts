@@ -19,7 +19,11 @@ export function bucketOf(yaml: string, ports: BucketPorts): Bucket {
   return openBucket(objstoreConfigOf(yaml, 'bucket.yml'), ports)
 }
 
-/** With the account that Microsoft's emulator has. @param service URL without a slash at its end. @param more settings, the first with a comma before it. */
+/**
+ * With the account that Microsoft's emulator has.
+ * @param service URL without a slash at its end.
+ * @param more settings, the first with a comma before it.
+ */
 export function azureYaml(service: string, prefix = '', more = ', container: blocks', key = azuriteKey): string {
   const connection = `AccountName=${azuriteAccount};AccountKey=${key};BlobEndpoint=${service}`
   return `type: AZURE\nprefix: '${prefix}'\nconfig: { storage_connection_string: '${connection}'${more} }\n`

@@ -5,7 +5,10 @@ import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/h
 const token = 'good'
 const pageObjects = 10
 
-/** @param host where it is. Objects are by container and name. @param listsManifests as Ceph does: a static large object has the size of its manifest. */
+/**
+ * @param host where it is. Objects are by container and name.
+ * @param listsManifests as Ceph does: a static large object has the size of its manifest.
+ */
 export function swiftHost(
   host: string,
   container: string,

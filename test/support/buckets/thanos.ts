@@ -1,4 +1,5 @@
-// Thanos over a bucket in a directory: its own store gateway and querier answer queries. THANOS=… names another program than the one on PATH.
+// Thanos over a bucket in a directory: its own store gateway and querier answer queries.
+// THANOS=… names another program than the one on PATH.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { freePort, missingPrograms, Process, until } from '../processes.ts'

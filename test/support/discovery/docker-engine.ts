@@ -1,5 +1,5 @@
-// A real Docker engine of its own, with its files in a temporary directory and its API on a socket there. No image is pulled: containers run programs
-// of this machine.
+// A real Docker engine of its own, with its files in a temporary directory and its API on a socket there.
+// No image is pulled: containers run programs of this machine.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { missingPrograms, Process, temporaryDirectory, until } from '../processes.ts'

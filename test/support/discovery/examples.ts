@@ -1,4 +1,5 @@
-// Mechanisms that ask an API: what each makes of small answers, written after the API's documentation, and what all of them do when the API fails.
+// Mechanisms that ask an API: what each makes of small answers, written after the API's documentation,
+// and what all of them do when the API fails.
 import { expect, it } from 'vitest'
 import { loadConfig } from '../../../src/config/prometheus-config.ts'
 import { openMechanism } from '../../../src/discovery/open.ts'

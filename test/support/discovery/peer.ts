@@ -1,4 +1,5 @@
-// Examples of discovery as Prometheus' own promtool sees them: it asks the same answers on loopback ports, and must find the same targets with the same labels.
+// Examples of discovery as Prometheus' own promtool sees them: it asks the same answers on loopback ports,
+// and must find the same targets with the same labels.
 // PROMTOOL names the program.
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

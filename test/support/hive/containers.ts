@@ -51,7 +51,10 @@ export class ContainerHive {
     return hive
   }
 
-  /** What a node answers, asked from inside its container, which a cut network does not keep from it. `undefined` where it gives no answer in time. */
+  /**
+   * What a node answers, asked from inside its container, which a cut network does not keep from it.
+   * `undefined` where it gives no answer in time.
+   */
   async ask<Answer>(node: number, path: string, body?: Uint8Array): Promise<Answer | undefined> {
     const options = {
       method: body === undefined ? 'GET' : 'POST',

@@ -1,5 +1,5 @@
-// Load for a hive that is moved about, and the same for a lone node beside it: targets that know when they were scraped, writers that go on until a sample
-// is acknowledged, and an Alertmanager that notes what it is told.
+// Load for a hive that is moved about, and the same for a lone node beside it: targets that know when they were scraped, writers that go on
+// until a sample is acknowledged, and an Alertmanager that notes what it is told.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Exporter } from '../exporter.ts'
 import { compressed, encodeV1 } from '../remote-write.ts'
@@ -47,7 +47,10 @@ export class Targets {
   }
 }
 
-/** Writes samples of its own series to a hive, each to another node, and to a lone one. A sample follows when the one before is acknowledged by both. */
+/**
+ * Writes samples of its own series to a hive, each to another node, and to a lone one.
+ * A sample follows when the one before is acknowledged by both.
+ */
 export class Writer {
   readonly #name: string
   readonly #series: number

@@ -1,5 +1,5 @@
-// Runs the pods of rendered StatefulSets as processes. Arguments and files are the rendered ones, except that mounted directories become temporary ones,
-// the pods' addresses become ports of loopback, and the API server is a mock.
+// Runs the pods of rendered StatefulSets as processes. Arguments and files are the rendered ones, except that mounted directories become
+// temporary ones, the pods' addresses become ports of loopback, and the API server is a mock.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'

@@ -1,4 +1,5 @@
-// What `nsc` makes for a NATS with accounts: keys of an operator, an account and a user, tokens signed by them, and the user's credentials file.
+// What `nsc` makes for a NATS with accounts: keys of an operator, an account and a user, tokens signed by them,
+// and the user's credentials file.
 import { nkeys } from '@nats-io/transport-node'
 
 type Key = ReturnType<typeof nkeys.createUser>

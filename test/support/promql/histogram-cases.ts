@@ -42,7 +42,8 @@ export function randomHistograms(rng: Rng): HistogramSeries[] {
             resetHint: kind === 'gauge' ? 3 : 0,
           })
         }
-        // a label of their own: Prometheus lets a float and a histogram of equal labels be one series at one time, which no series of samples is
+        // a label of their own: Prometheus lets a float and a histogram of equal labels be one series at one time,
+        // which no series of samples is
         out.push({ labels: [['__name__', name], ['instance', instance], ['job', job], ['unit', 's']], histograms }) // prettier-ignore
       }
     }

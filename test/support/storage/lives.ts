@@ -10,7 +10,10 @@ import { smallWorld, StorageWorld } from './world.ts'
 
 const baseMs = 1_699_999_800_000
 const stepMs = 60_000
-/** Segments of the log and of head chunks are full after a few records, so that many come and go; head chunks are read back from their files. */
+/**
+ * Segments of the log and of head chunks are full after a few records, so that many come and go;
+ * head chunks are read back from their files.
+ */
 const crashWorld = { ...smallWorld, walSegmentBytes: 1 << 10, headSegmentBytes: 96, headResidentBytes: 192 }
 const lateWorld = { ...crashWorld, outOfOrderTimeWindowMs: 500_000, samplesPerChunk: 20 }
 /** Series end, and are cut into blocks of their own. */
@@ -51,7 +54,9 @@ export async function live(world: StorageWorld, storage: Storage, model: Storage
   }
 }
 
-/** A series ends, or one that has ended is there again; what is older than its end is taken only where the storage has forgotten the end. */
+/**
+ * A series ends, or one that has ended is there again; what is older than its end is taken only where the storage has forgotten the end.
+ */
 async function endAndReturn(
   world: StorageWorld,
   storage: Storage,
@@ -92,7 +97,10 @@ export async function verify(world: StorageWorld, storage: Storage, model: Stora
   expect(world.errors, context).toEqual([])
 }
 
-/** The machine stops with what its disk and its callers know now; it is opened again, once in a while after an opening that was interrupted as well. */
+/**
+ * The machine stops with what its disk and its callers know now; it is opened again,
+ * once in a while after an opening that was interrupted as well.
+ */
 async function afterCrash(world: StorageWorld, model: StorageModel, rng: Rng, context: string): Promise<void> {
   world.crash()
   if (rng.chance(0.3)) {
@@ -144,8 +152,8 @@ export const noWorkload = (): Workload =>
 type LifeOptions = Readonly<{ rounds?: number; shards?: number; stride?: number }>
 
 /**
- * One life, and a crash before each of its operations on the disk: their number, and what was going on. Every fifth storage has two shards, whose log is cut
- * when both have their snapshots; a crash of the others costs half as much.
+ * One life, and a crash before each of its operations on the disk: their number, and what was going on.
+ * Every fifth storage has two shards, whose log is cut when both have their snapshots; a crash of the others costs half as much.
  * With a `stride` of 5, only every fifth operation is a crash point.
  */
 export async function crashEverywhere(
@@ -186,8 +194,8 @@ export async function crashEverywhere(
 }
 
 /**
- * The lives of a test file, a test each, and one over all of them: so many crash points, and nothing of the workload missing. The sum over the files is
- * what a run of the tests promises.
+ * The lives of a test file, a test each, and one over all of them: so many crash points, and nothing of the workload missing.
+ * The sum over the files is what a run of the tests promises.
  */
 export function livesAndCrashes(name: string, seeds: readonly number[], atLeast: Partial<Workload>): void {
   const total = noWorkload()

@@ -1,4 +1,5 @@
-// The head of a Prometheus on a disk, written by the test writers, with what is known of it: which record has which sample, and where that record ends.
+// The head of a Prometheus on a disk, written by the test writers, with what is known of it: which record has which sample,
+// and where that record ends.
 //
 //   checkpoint.2   samples 60–89, after wal/3: –119, wal/4: –139, wal/5: –159        chunks_head   samples 0–119, three files; late ones in the third
 //   wbl            late samples, in part those of the late chunk                       wal/4         a series more, a deletion, fragments of a long record
@@ -96,7 +97,10 @@ export class PrometheusDirectory {
     return { bytes, damage: { path, at, isCut, what: `${path}: bit ${bit} of byte ${at} of ${bytes.length}` } }
   }
 
-  /** Whether the cut leaves what a Prometheus may have left: whole records, and no page of a checkpoint begun. Nobody can tell it from a shorter file. */
+  /**
+   * Whether the cut leaves what a Prometheus may have left: whole records, and no page of a checkpoint begun.
+   * Nobody can tell it from a shorter file.
+   */
   looksWhole({ path, at, isCut }: Damage): boolean {
     if (!isCut) return false
     if (path.includes('checkpoint')) return at % pageBytes === 0
@@ -116,8 +120,8 @@ export class PrometheusDirectory {
   }
 
   /**
-   * What is wrong in what was found: samples nobody wrote, other values, deleted ones that are back though the record of the deletion can be read, and
-   * lost ones though they stand before the damage: there, the log is read up to it, and chunks and late samples whole.
+   * What is wrong in what was found: samples nobody wrote, other values, deleted ones that are back though the record of the deletion can
+   * be read, and lost ones though they stand before the damage: there, the log is read up to it, and chunks and late samples whole.
    * @returns also how many samples the damage took.
    */
   differences(found: Found, damage: Damage | null): { wrong: string[]; lost: number } {

@@ -1,4 +1,5 @@
-// Fixed data in each format that Promhive stores for itself. Prometheus' own formats are compared with Prometheus elsewhere, and caches need no version.
+// Fixed data in each format that Promhive stores for itself.
+// Prometheus' own formats are compared with Prometheus elsewhere, and caches need no version.
 import { createHash } from 'node:crypto'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
 import { encodeSent } from '../../../actors/hive/sent-positions.ts'

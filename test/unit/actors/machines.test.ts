@@ -1,5 +1,5 @@
-// The transitions that machines draw in their comments. A path has states and, between them, what happens: an event, `done` for the end of the work under
-// way, or milliseconds that pass.
+// The transitions that machines draw in their comments. A path has states and, between them, what happens: an event, `done` for the end of
+// the work under way, or milliseconds that pass.
 import { expect, it } from 'vitest'
 import { createActor } from 'xstate'
 import { sendLoop } from '../../../actors/notifier/machine.ts'

@@ -1,4 +1,5 @@
-// A mounted ConfigMap: files are links into a folder whose name begins with two dots, and all of them lead elsewhere at once when it changes.
+// A mounted ConfigMap: files are links into a folder whose name begins with two dots,
+// and all of them lead elsewhere at once when it changes.
 import { mkdirSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'

@@ -29,11 +29,12 @@ import {
 } from '../../support/promql/simple.ts'
 import { runQuerySharded } from '../../support/promql/query-results.ts'
 
-// The engine and the simple evaluator answer the same random queries over the same random series: in one piece, and split over three shards.
+// The engine and the simple evaluator answer the same random queries over the same random series: in one piece,
+// and split over three shards.
 // The simple evaluator itself was compared with Prometheus 3.14's engine over 60 000 of these cases, without a difference.
 //
-// Floats only: the arithmetic of native histograms would have to be written a second time, as intricate as the first. Their second opinion are
-// upstream's scripts (test/conformance/promql.test.ts) and a real Prometheus, where one is installed (test/peers/promql.test.ts).
+// Floats only: the arithmetic of native histograms would have to be written a second time, as intricate as the first. Their second opinion
+// are upstream's scripts (test/conformance/promql.test.ts) and a real Prometheus, where one is installed (test/peers/promql.test.ts).
 
 /** Every series is whole on one of the shards. */
 function shardsOf(data: readonly SimpleSeries[], count: number): MemoryStorage[] {
@@ -83,7 +84,10 @@ class RestlessBudget extends Budget {
   }
 }
 
-/** The same, pausing wherever it can, with another query run to its end in the middle of everything: nobody may lean on memory that all share. */
+/**
+ * The same, pausing wherever it can, with another query run to its end in the middle of everything:
+ * nobody may lean on memory that all share.
+ */
 function runInterrupted(planned: Plan, source: MemoryStorage, between: () => void): QueryResult {
   const budget = new RestlessBudget({
     samplesMax: 50_000_000,

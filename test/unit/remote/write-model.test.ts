@@ -1,4 +1,5 @@
-// From the builders of remote-write requests to the receiver, with requests on both sides of the sizes at which their tables and buffers change.
+// From the builders of remote-write requests to the receiver,
+// with requests on both sides of the sizes at which their tables and buffers change.
 import { expect, it } from 'vitest'
 import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
 import { WriteReceiver, writeMessages } from '../../../protocols/remote/write-receiver.ts'

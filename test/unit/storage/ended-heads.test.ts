@@ -9,7 +9,8 @@ import { writeBlock } from '../../support/tsdb/blocks.ts'
 const minute = 60_000
 const directory = '/data/promhive/ended'
 
-// Each shard as [oldest window in the head, newest sample] in minutes, at one call and at the next. Windows have 120 minutes, and the clock is at 1000.
+// Each shard as [oldest window in the head, newest sample] in minutes, at one call and at the next.
+// Windows have 120 minutes, and the clock is at 1000.
 const live = [840, 1000]
 const empty = [Infinity, -Infinity]
 it.each([

@@ -1,4 +1,5 @@
-// The head against a Map, with sizes on both sides of the thresholds of its tables, pages, arenas and caches, through snapshots, removals and reuse.
+// The head against a Map, with sizes on both sides of the thresholds of its tables, pages, arenas and caches, through snapshots,
+// removals and reuse.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'

@@ -1,4 +1,5 @@
-// Blocks of Prometheus before 2.3 have index version 1: symbols and series are referenced by file offset, and the postings table is in no order.
+// Blocks of Prometheus before 2.3 have index version 1: symbols and series are referenced by file offset,
+// and the postings table is in no order.
 import { describe, expect, it } from 'vitest'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'

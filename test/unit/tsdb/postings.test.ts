@@ -1,4 +1,5 @@
-// Posting lists against a Map of sets. A list changes its form at 2, at each power of two and at 4,097 series; the first page has room for 256.
+// Posting lists against a Map of sets. A list changes its form at 2, at each power of two and at 4,097 series;
+// the first page has room for 256.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { LabelLists } from '../../../src/tsdb/head/label-lists.ts'

@@ -1,5 +1,5 @@
-// Chunks that Prometheus 3.14 wrote while it scraped itself: XOR2 (4) and integer histograms with start times (5). Values, times and start times are
-// what its promtool dumped and its scrape said.
+// Chunks that Prometheus 3.14 wrote while it scraped itself: XOR2 (4) and integer histograms with start times (5).
+// Values, times and start times are what its promtool dumped and its scrape said.
 import { describe, expect, it } from 'vitest'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { decodeChunk, sampleCount } from '../../../src/tsdb/chunks/decode.ts'

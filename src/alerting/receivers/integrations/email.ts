@@ -110,7 +110,10 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
   }
 }
 
-/** Headers that make all mails of a group, or of a group and day, replies to the same non-existent mail, so that mail programs show them as one thread. */
+/**
+ * Headers that make all mails of a group, or of a group and day, replies to the same non-existent mail,
+ * so that mail programs show them as one thread.
+ */
 function threadHeaders({ threading }: EmailOptions, notification: Notification): [string, string][] {
   if (!threading.enabled) return []
   const day = threading.thread_by_date === 'none' ? '' : formatTime(BigInt(Math.trunc(notification.nowMs)) * 1_000_000n, '2006-01-02')

@@ -164,7 +164,8 @@ function slackAttachment(options: SlackOptions, texts: Texts): Record<string, un
 }
 
 /**
- * If the notification log has the group's first message, `update_message` edits that message, and `post_updates_to_thread` posts updates to its thread.
+ * If the notification log has the group's first message, `update_message` edits that message,
+ * and `post_updates_to_thread` posts updates to its thread.
  */
 function open(options: SlackOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, signal }) => {
@@ -201,7 +202,10 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
   }
 }
 
-/** The channel and timestamp of a sent message, which only the API returns; webhooks answer `ok`. Throws for refusals, which may have status 200, too. */
+/**
+ * The channel and timestamp of a sent message, which only the API returns; webhooks answer `ok`.
+ * Throws for refusals, which may have status 200, too.
+ */
 function slackPlace(response: ReceiverResponse, prefix: string): ReceiverData | null {
   const { text } = response
   if (response.headers['content-type']?.startsWith('application/json') !== true) {

@@ -48,8 +48,9 @@ const tag = (xml: string, name: string): string => new RegExp(`<${name}>([^<]*)<
 const loginTimeoutMs = 30_000
 
 /**
- * With `use_aws_http_client` or AWS_CA_BUNDLE, Alertmanager uses AWS' own client, which reads only TLS and proxies from `http_config`, because a signed request needs no other
- * credentials. The bundle's authorities take the place of the system's; `ca` and `ca_file` come before it.
+ * With `use_aws_http_client` or AWS_CA_BUNDLE, Alertmanager uses AWS' own client, which reads only TLS and proxies from `http_config`,
+ * because a signed request needs no other credentials.
+ * The bundle's authorities take the place of the system's; `ca` and `ca_file` come before it.
  */
 export function snsClient(
   options: SnsOptions,

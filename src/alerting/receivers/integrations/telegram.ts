@@ -43,7 +43,10 @@ function inherit(entry: TelegramOptions, global: ReceiverGlobals, report: Report
   return { api_url: or(entry.api_url, global.telegram_api_url), ...token }
 }
 
-/** Length of a message without its markup, as Telegram counts it. Telegram knows four named character references, and numeric ones. Other text counts as written. */
+/**
+ * Length of a message without its markup, as Telegram counts it. Telegram knows four named character references, and numeric ones.
+ * Other text counts as written.
+ */
 function shownLength(html: string): number {
   const text = html.replace(/<\/?[a-z][^<>]*>/gi, '')
   return Array.from(text.replace(/&(?:(?:lt|gt|amp|quot)(?![a-z])|#\d{1,7}|#x[\da-f]{1,6});?/gi, '.')).length

@@ -25,7 +25,11 @@ type WebhookOptions = ValueOf<typeof section>
 
 export const webhook: Integration<WebhookOptions> = { section, open }
 
-/** The body for webhooks: the templates' data and three more keys. @param cut number of omitted alerts @param listedMax maximum number of alerts in the body */
+/**
+ * The body for webhooks: the templates' data and three more keys.
+ * @param cut number of omitted alerts
+ * @param listedMax maximum number of alerts in the body
+ */
 export function webhookMessage(notification: Notification, version: string, cut: number, listedMax = Infinity, more: object = {}): string {
   return jsonText({ ...plainData(notification, listedMax), version, groupKey: notification.groupKey, truncatedAlerts: cut, ...more })
 }

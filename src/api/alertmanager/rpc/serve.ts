@@ -83,7 +83,10 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
   await closed
 }
 
-/** The body of a request. Throws when the call ends, because the library would wait for a stalled client. @param bytesMax 0 for no limit. */
+/**
+ * The body of a request. Throws when the call ends, because the library would wait for a stalled client.
+ * @param bytesMax 0 for no limit.
+ */
 async function* chunksOf(raw: IncomingMessage, bytesMax: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const chunks: AsyncIterator<Uint8Array, undefined> = raw.iterator({ destroyOnReturn: false })
   let interrupt: (reason: unknown) => void = () => {}

@@ -1,4 +1,5 @@
-// `promhive tool chart-values`: converts values of the chart kube-prometheus-stack to those of Promhive's chart, and explains what has no counterpart.
+// `promhive tool chart-values`: converts values of the chart kube-prometheus-stack to those of Promhive's chart,
+// and explains what has no counterpart.
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { decodeText } from '../../../base/text-file.ts'
 import { exitCodes } from '../check/io.ts'

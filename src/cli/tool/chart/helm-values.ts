@@ -59,7 +59,8 @@ function dumpOf(value: unknown): Dump {
 }
 
 /**
- * Replaces the actions of a Helm template that only print a literal, which is how values escape the braces of other templates: {{ "{{" }} or {{`…`}}.
+ * Replaces the actions of a Helm template that only print a literal, which is how values escape the braces of other templates:
+ * {{ "{{" }} or {{`…`}}.
  * `isComplete` is false if other actions remain, which only the other chart can evaluate.
  */
 export function expandLiterals(value: unknown): Readonly<{ value: unknown; isComplete: boolean }> {

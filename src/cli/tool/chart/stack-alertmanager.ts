@@ -1,5 +1,5 @@
-// The alertmanager.yml that kube-prometheus-stack 88 makes of its values. Helm merges `alertmanager.config` over the defaults of the chart, so the result
-// must contain the stack's defaults, and must override all of Promhive's.
+// The alertmanager.yml that kube-prometheus-stack 88 makes of its values. Helm merges `alertmanager.config` over the defaults of the chart,
+// so the result must contain the stack's defaults, and must override all of Promhive's.
 import { expandLiterals, isMap, mergeValues, readValues, type Values } from './helm-values.ts'
 
 const stackDefaults: Values = {

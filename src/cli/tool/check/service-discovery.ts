@@ -1,4 +1,5 @@
-// `check service-discovery`: prints the targets that the sections of a scrape job find, before and after relabelling. Source: prometheus cmd/promtool/sd.go.
+// `check service-discovery`: prints the targets that the sections of a scrape job find, before and after relabelling.
+// Source: prometheus cmd/promtool/sd.go.
 import type { Logger } from '../../../base/logger.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { MetricsRegistry } from '../../../base/metrics.ts'
@@ -22,7 +23,8 @@ export type CheckServiceDiscoveryOptions = Readonly<{
 }>
 
 /**
- * Prints a JSON list of targets with `discoveredLabels`, `labels` (empty if relabelling drops the target) and, if the target cannot be scraped, the reason in `error`.
+ * Prints a JSON list of targets with `discoveredLabels`, `labels` (empty if relabelling drops the target) and, if the target cannot be
+ * scraped, the reason in `error`.
  * Ends when all sections have answered, at the latest after the timeout.
  */
 export async function checkServiceDiscovery(

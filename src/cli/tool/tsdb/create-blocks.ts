@@ -40,8 +40,8 @@ const pieceBytes = 32 << 20
 const heldMax = 32 << 20
 
 /**
- * Reads an OpenMetrics text, and writes a block for each aligned range with samples. If the text has more than `samplesMax` samples, it is read several times, each time for
- * some of the blocks. Throws PromhiveError with the message that promtool prints.
+ * Reads an OpenMetrics text, and writes a block for each aligned range with samples. If the text has more than `samplesMax` samples, it is
+ * read several times, each time for some of the blocks. Throws PromhiveError with the message that promtool prints.
  */
 export function createBlocksFromOpenMetrics(
   input: TextSource,
@@ -93,7 +93,10 @@ function* samplesOf(input: TextSource): Generator<TimedSample> {
   }
 }
 
-/** Divides the time into parts with at most this number of samples, or with a single range. `until` is exclusive. @param counts number of samples by the start of their range. */
+/**
+ * Divides the time into parts with at most this number of samples, or with a single range. `until` is exclusive.
+ * @param counts number of samples by the start of their range.
+ */
 function partsOf(counts: ReadonlyMap<number, number>, samplesMax: number): { from: number; until: number }[] {
   const parts: { from: number; until: number }[] = []
   let held = 0

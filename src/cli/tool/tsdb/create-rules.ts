@@ -1,4 +1,5 @@
-// `tsdb create-blocks-from rules`: evaluates recording rules for past times through the API of a Prometheus. Source: prometheus cmd/promtool/rules.go.
+// `tsdb create-blocks-from rules`: evaluates recording rules for past times through the API of a Prometheus.
+// Source: prometheus cmd/promtool/rules.go.
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { labelPairs, labelsFrom, labelsKey, metricNameLabel, type Labels } from '../../../model/labels.ts'
 import { SampleColumns } from '../../../model/samples.ts'
@@ -31,7 +32,9 @@ export type CreateRulesIo = CreateBlocksIo &
     ): Promise<{ series: readonly RangeSeries[]; warnings: readonly string[] }>
   }>
 
-/** Skips alerting rules. Prints errors, and continues with the other rules. Returns whether there were none. Throws if the range is empty. */
+/**
+ * Skips alerting rules. Prints errors, and continues with the other rules. Returns whether there were none. Throws if the range is empty.
+ */
 export async function createBlocksFromRules(
   groups: readonly RuleGroup[],
   options: CreateRulesOptions,

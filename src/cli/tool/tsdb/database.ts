@@ -69,8 +69,8 @@ export class ToolDatabase {
   readonly damages: readonly string[]
 
   /**
-   * Reads the heads of Promhive and Prometheus, if they exist. The head of Prometheus is read from the end of the newest block on, and not at all if Promhive has taken it
-   * over. If files disappear meanwhile, tries once more; then throws UNAVAILABLE.
+   * Reads the heads of Promhive and Prometheus, if they exist. The head of Prometheus is read from the end of the newest block on, and not
+   * at all if Promhive has taken it over. If files disappear meanwhile, tries once more; then throws UNAVAILABLE.
    */
   static async open(disk: Disk, path: string, decompress: Decompressors): Promise<ToolDatabase> {
     requireDirectory(disk, path)

@@ -1,10 +1,12 @@
 // Reads the head of Promhive from ‹data›/promhive/, for tools. Nothing is changed, and a server may be using the directory.
 //
 //   load    newest valid snapshot and full chunks of each shard ─▶ one head in memory
-//   (then the caller opens the blocks: samples that leave the shards' heads later are in this head, and those that left before are in blocks)
+//   (then the caller opens the blocks: samples that leave the shards' heads later are in this head,
+//   and those that left before are in blocks)
 //   replay  records of the log behind the snapshots ─▶ head; deletions also apply to blocks that do not have them yet
 //
-// As at the start of a server, damaged files are reported and skipped. The head is not cut into blocks, so it may have samples that are also in blocks.
+// As at the start of a server, damaged files are reported and skipped.
+// The head is not cut into blocks, so it may have samples that are also in blocks.
 import { messageOf } from '../../../base/errors.ts'
 import { silentLogger, type Logger } from '../../../base/logger.ts'
 import { compareText, type Labels } from '../../../model/labels.ts'
@@ -163,7 +165,9 @@ export class OwnHead {
     return shard
   }
 
-  /** Handles the cut of stale series without writing a block: the series start anew, and their earlier samples are kept like late samples. */
+  /**
+   * Handles the cut of stale series without writing a block: the series start anew, and their earlier samples are kept like late samples.
+   */
   #endSeries(shard: Shard): void {
     const head = this.#head
     const columns = new SampleColumns()

@@ -1,4 +1,5 @@
-// Aligns columns like promtool, which uses Go's tabwriter: at least 13 characters wide, with two spaces in between. Also formats numbers for them.
+// Aligns columns like promtool, which uses Go's tabwriter: at least 13 characters wide, with two spaces in between.
+// Also formats numbers for them.
 import { calendarDay } from '../../../base/calendar.ts'
 import { printDuration } from '../../../template/time.ts'
 

@@ -15,7 +15,9 @@ const proxyResponseBytesMax = 64 << 10
 /** Number of TLS sessions that are kept for resumption, which saves both sides most of a handshake. */
 const tlsSessionsMax = 100
 
-/** Settings for a TLS connection. `servername` replaces the target's name. `known`: fingerprint of a certificate that needs no authority. */
+/**
+ * Settings for a TLS connection. `servername` replaces the target's name. `known`: fingerprint of a certificate that needs no authority.
+ */
 export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthorized: boolean; servername?: string; known?: string }>
 
 /** The target of a request, and the connections on the way. */

@@ -1,5 +1,5 @@
-// Opens a TCP connection to a name like Go's net.Dialer (RFC 6555): tries the addresses of one family one after the other, and also those of the other family when the first ones have
-// failed or not answered for 300 ms. The available time is divided between the addresses.
+// Opens a TCP connection to a name like Go's net.Dialer (RFC 6555): tries the addresses of one family one after the other, and also those
+// of the other family when the first ones have failed or not answered for 300 ms. The available time is divided between the addresses.
 import * as net from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { HostLookup } from './lookup.ts'

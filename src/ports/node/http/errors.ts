@@ -1,4 +1,5 @@
-// Errors of requests with the texts of Go's net/http, which Prometheus' users know: `Get "http://a:9100/metrics": dial tcp 127.0.0.1:9100: connect: connection refused`.
+// Errors of requests with the texts of Go's net/http, which Prometheus' users know:
+// `Get "http://a:9100/metrics": dial tcp 127.0.0.1:9100: connect: connection refused`.
 import { PromhiveError } from '../../../base/errors.ts'
 
 export function deadlineError(): PromhiveError {

@@ -12,8 +12,8 @@ export type RawResponse = { status: number; headers: Record<string, string>; bod
 export const packedMemory = new BodyMemory()
 
 /**
- * One timer for all running requests. It is set for the request that is due first, and is then set for the next one. Nearly all requests end in time, and
- * never touch the timer.
+ * One timer for all running requests. It is set for the request that is due first, and is then set for the next one.
+ * Nearly all requests end in time, and never touch the timer.
  */
 class DeadlineTimer {
   readonly #waiting = new Set<Deadline>()
@@ -119,7 +119,9 @@ export type Exchange = {
   /** Memory for the body, unless it is compressed; undefined: the answer has memory of its own. */
   readonly into: BodyBuffer | undefined
   readonly deadline: Deadline
-  /** Whether the request may be sent again if a kept connection turns out to be closed. Then nobody knows whether the server has read it. */
+  /**
+   * Whether the request may be sent again if a kept connection turns out to be closed. Then nobody knows whether the server has read it.
+   */
   readonly repeatable: boolean
   readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void

@@ -14,7 +14,8 @@ export class CredentialFiles implements Secrets {
 
   /**
    * The bytes of a file as characters, without surrounding white space and byte-order mark.
-   * @param purpose name of the secret, such as `authorization credentials`. The error is `unable to read <purpose>: unable to read file <path>: <why>`.
+   * @param purpose name of the secret, such as `authorization credentials`. The error is
+   *   `unable to read <purpose>: unable to read file <path>: <why>`.
    * @throws PromhiveError CONFIG_INVALID
    */
   read(path: string, purpose: string): string {

@@ -1,8 +1,8 @@
 // Decompresses gzip into existing memory, with a limit for the size of the result.
 //
-// Node's public functions create an inflater and output buffers for each body. On a server that scrapes all day, this would leave megabytes to the
-// garbage collector. So inflaters are reused, through the internal handle that zlib's synchronous functions use. If a version of Node has no such
-// handle, the public function is used.
+// Node's public functions create an inflater and output buffers for each body. On a server that scrapes all day, this would leave megabytes
+// to the garbage collector. So inflaters are reused, through the internal handle that zlib's synchronous functions use.
+// If a version of Node has no such handle, the public function is used.
 import { createGunzip, gunzip, type Gunzip } from 'node:zlib'
 import { constants } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
@@ -26,7 +26,8 @@ export async function decompress(
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
   if (body.length === 0) return into.view()
-  // gzip data ends with its uncompressed length. This may be wrong, so it is limited. One more byte is reserved to detect that there is no more data
+  // gzip data ends with its uncompressed length. This may be wrong, so it is limited.
+  // One more byte is reserved to detect that there is no more data
   const claimed = body.length < 18 ? 0 : new DataView(body.buffer, body.byteOffset + body.length - 4, 4).getUint32(0, true)
   into.reserve(Math.min(Math.max(claimed + 1, 4096), bytesMax + 1, body.length * 64 + 1024))
   const inflater = Inflater.take()
@@ -107,7 +108,10 @@ class Inflater {
     this.#problem = ''
   }
 
-  /** Appends the next piece. @returns whether it was the last one. After an exception (PromhiveError UNAVAILABLE), the inflater must not be used again. */
+  /**
+   * Appends the next piece.
+   * @returns whether it was the last one. After an exception (PromhiveError UNAVAILABLE), the inflater must not be used again.
+   */
   step(into: BodyBuffer, bytesMax: number): boolean {
     if (into.length === into.bytes.length) into.reserve(Math.min(into.length * 2, bytesMax + 1))
     const room = Math.min(into.bytes.length - into.length, stepBytes)

@@ -3,7 +3,8 @@
 //   request ─ deadline ─▶ credentials (files, OAuth2) ─▶ way (proxy, TLS) ─▶ connection (pool.ts) ─▶ gunzip ─▶ answer
 //                └─────────── redirect, at most 10 (http-request.ts) ◀──────────────────┘
 //
-// Connections are handled here, and not by Node's HTTP client, because answers must be read like in Go, for which Prometheus' targets are made, and because scrapes must be cheap.
+// Connections are handled here, and not by Node's HTTP client, because answers must be read like in Go, for which Prometheus' targets are
+// made, and because scrapes must be cheap.
 // For repeated requests, everything that depends only on their headers is prepared once.
 import { limits } from '../../../base/limits.ts'
 import { PromhiveError } from '../../../base/errors.ts'
@@ -74,7 +75,10 @@ class NodeHttpClient implements HttpClient {
   readonly #tokenClient: HttpClient | null
   readonly #pool: ConnectionPool
   #tlsVersion = 0
-  /** Prepared requests by their headers object, because callers pass the same object for repeated requests. Not stored if files or tokens may change the headers. */
+  /**
+   * Prepared requests by their headers object, because callers pass the same object for repeated requests.
+   * Not stored if files or tokens may change the headers.
+   */
   readonly #prepared = new WeakMap<object, Prepared>()
   readonly #preparable: boolean
   #closed = false

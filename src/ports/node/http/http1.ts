@@ -1,7 +1,7 @@
 // A connection with HTTP/1.1, which handles one request at a time. Most requests of a monitoring server use it.
 //
-// All plain sockets of the process read into the same buffer, and the data is processed before the next read. So a scrape allocates neither buffers nor
-// streams, and its body is written directly into the memory that the caller provides.
+// All plain sockets of the process read into the same buffer, and the data is processed before the next read.
+// So a scrape allocates neither buffers nor streams, and its body is written directly into the memory that the caller provides.
 import type * as net from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
@@ -31,7 +31,9 @@ export interface ConnectionOwner {
   forget(connection: Connection): void
   /** Sends a request again on a new connection. */
   again(exchange: Exchange): void
-  /** Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is already such a connection. */
+  /**
+   * Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is already such a connection.
+   */
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void
 }
 

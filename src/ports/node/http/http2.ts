@@ -3,8 +3,8 @@
 //   usable ──a minute without data | a request timed out, and no data came meanwhile──▶ pinged ──answer──▶ usable
 //                                                                           └──15 s──▶ closed, with all its requests
 //
-// If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data arrives. Without pings, all requests
-// would wait until the kernel gives up.
+// If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data arrives.
+// Without pings, all requests would wait until the kernel gives up.
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'

@@ -1,6 +1,7 @@
-// Looks up the addresses of names like Go: in /etc/hosts, then with DNS. DNS needs no thread, so names that nobody answers for do not delay others.
-// Names that DNS does not know are passed to the system (getaddrinfo also knows mDNS and the machine's own name). This needs a thread of libuv's small pool, which
-// the log also needs for writes and syncs, so only a few names are looked up at a time.
+// Looks up the addresses of names like Go: in /etc/hosts, then with DNS.
+// DNS needs no thread, so names that nobody answers for do not delay others.
+// Names that DNS does not know are passed to the system (getaddrinfo also knows mDNS and the machine's own name).
+// This needs a thread of libuv's small pool, which the log also needs for writes and syncs, so only a few names are looked up at a time.
 import { Semaphore } from '../../../base/semaphore.ts'
 import { lookup as getAddresses } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// Gets OAuth2 tokens, with client credentials (RFC 6749 §4.4) or JWT bearer grants (RFC 7523 §2.1), and keeps them until shortly before they expire.
+// Gets OAuth2 tokens, with client credentials (RFC 6749 §4.4) or JWT bearer grants (RFC 7523 §2.1),
+// and keeps them until shortly before they expire.
 import { createPrivateKey, randomUUID, sign, type KeyObject } from 'node:crypto'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { OAuth2Options } from '../../../model/http-options.ts'

@@ -36,8 +36,8 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
 
   /**
    * Sends a request and returns its answer.
-   * @param into memory for the body; undefined: the answer has memory of its own. A compressed body is returned compressed, in memory that the caller frees
-   *   with `answer.packed`.
+   * @param into memory for the body; undefined: the answer has memory of its own. A compressed body is returned compressed, in memory that
+   *   the caller frees with `answer.packed`.
    * @param repeatable the server may get the request twice.
    * @throws PromhiveError TOO_LARGE or that of the deadline, an error of the socket, or ExchangeError with one of them.
    */

@@ -1,4 +1,5 @@
-// Parses the answer to an HTTP/1.x request from pieces of any size. It does not use a socket: its input is bytes, and its result an answer or an error.
+// Parses the answer to an HTTP/1.x request from pieces of any size.
+// It does not use a socket: its input is bytes, and its result an answer or an error.
 //
 //   status line ──▶ header lines ──▶ body of Content-Length | chunks and trailers | until the connection ends ──▶ done
 //        ▲              │ 1xx
@@ -9,7 +10,10 @@ import type { BodyBuffer } from '../../body-buffer.ts'
 import { tooLarge } from './errors.ts'
 import { isPacked } from './zstd.ts'
 
-/** Limit for status lines and headers together, including 1xx answers, as in Go. The same limit applies to trailers, and to a line between chunks. */
+/**
+ * Limit for status lines and headers together, including 1xx answers, as in Go.
+ * The same limit applies to trailers, and to a line between chunks.
+ */
 const headBytesMax = 10 << 20
 /** Limit of different header names. Go only limits the bytes. */
 const headersMax = 10_000

@@ -1,5 +1,5 @@
-// Finds the certificate authorities that the system trusts, like Go on Linux: SSL_CERT_FILE or the first existing bundle of a distribution, and the files in
-// SSL_CERT_DIR or the usual directories.
+// Finds the certificate authorities that the system trusts, like Go on Linux: SSL_CERT_FILE or the first existing bundle of a distribution,
+// and the files in SSL_CERT_DIR or the usual directories.
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 

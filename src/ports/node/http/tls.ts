@@ -12,7 +12,10 @@ export type TlsSettings = Readonly<{ version: number; options: TlsConnect }>
 
 const versions: Readonly<Record<TlsVersion, SecureVersion>> = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13: 'TLSv1.3' }
 
-/** The trusted authorities for clients that do not specify any: those of the system, or else those of Node. They take a megabyte, so they are loaded when they are first needed. */
+/**
+ * The trusted authorities for clients that do not specify any: those of the system, or else those of Node.
+ * They take a megabyte, so they are loaded when they are first needed.
+ */
 export class Roots {
   readonly #environment: Readonly<Record<string, string | undefined>>
   #options: SecureContextOptions | null = null
@@ -60,7 +63,9 @@ export class TlsSource {
     return this.#paths.length > 0
   }
 
-  /** The present settings. Fast if no files are used. Throws PromhiveError CONFIG_INVALID if a certificate or key is invalid or unreadable. */
+  /**
+   * The present settings. Fast if no files are used. Throws PromhiveError CONFIG_INVALID if a certificate or key is invalid or unreadable.
+   */
   current(): TlsSettings {
     if (this.#settings !== null && this.#paths.length === 0) return this.#settings
     const stamp = this.#paths.map((path) => this.#files.stamp(path)).join(',')

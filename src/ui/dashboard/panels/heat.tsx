@@ -1,4 +1,5 @@
-// Draws the distribution of values over time: the darker a cell, the more values it has. Cells are the buckets in the result, or are counted here.
+// Draws the distribution of values over time: the darker a cell, the more values it has.
+// Cells are the buckets in the result, or are counted here.
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest } from '../../extremes.ts'

@@ -1,5 +1,5 @@
-// Regular expressions in a dashboard's file must not block the page. A pattern that may take long runs in a worker, which is stopped after a second. The first call then returns
-// no result. `settlePatterns` waits for the worker, and the next call has the result.
+// Regular expressions in a dashboard's file must not block the page. A pattern that may take long runs in a worker, which is stopped after
+// a second. The first call then returns no result. `settlePatterns` waits for the worker, and the next call has the result.
 import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 
 /** Found parts of a text; a pattern with the flag `g` may find several. */
@@ -57,8 +57,8 @@ export async function settlePatterns(): Promise<boolean> {
 const stepsMax = 100_000
 
 /**
- * Whether a pattern is certainly fast. If a repeated group has a repetition or an alternative in it, the time may double with each letter. Several unlimited repetitions in a
- * row take a power of the length.
+ * Whether a pattern is certainly fast. If a repeated group has a repetition or an alternative in it, the time may double with each letter.
+ * Several unlimited repetitions in a row take a power of the length.
  */
 export function isQuick(source: string, length: number): boolean {
   const bare = source

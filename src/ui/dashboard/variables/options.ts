@@ -90,7 +90,8 @@ function sorted(options: readonly Option[], sort: number): readonly Option[] {
 }
 
 /**
- * Values of variables that follow from labels, for links from an alert. Each variable whose options are values of one of these labels gets that value.
+ * Values of variables that follow from labels, for links from an alert.
+ * Each variable whose options are values of one of these labels gets that value.
  * @returns names and values for the address.
  */
 export function valuesForLabels(

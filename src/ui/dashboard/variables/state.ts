@@ -1,4 +1,5 @@
-// The variables of the open page. Their options are requested in the order in which they depend on each other, and their values are in the address.
+// The variables of the open page. Their options are requested in the order in which they depend on each other,
+// and their values are in the address.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
 import { ask } from '../../api.ts'

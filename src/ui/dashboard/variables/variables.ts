@@ -19,7 +19,8 @@ export type Scope = Readonly<Record<string, Held | string>>
 
 /**
  * @param address values in the address; null if there are none.
- * @param mustExist ignores values of the address that are not among the options, because a variable that determines the options has changed.
+ * @param mustExist ignores values of the address that are not among the options,
+ *   because a variable that determines the options has changed.
  */
 export function chosenOf(
   variable: VariableData,

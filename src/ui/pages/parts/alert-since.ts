@@ -6,7 +6,10 @@ import type { LabelSet } from '../../text.ts'
 
 type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
 
-/** Returns a function from an alert's labels and the start time in its rule to the actual start in ms. @param selector selects the alerts; null for none yet. */
+/**
+ * Returns a function from an alert's labels and the start time in its rule to the actual start in ms.
+ * @param selector selects the alerts; null for none yet.
+ */
 export function useBegins(selector: string | null): (labels: LabelSet, activeAt: string) => number {
   const { answer } = useApi<Vector>(selector === null ? '' : 'api/v1/query', { query: beginsQuery(selector ?? '') }, 300_000)
   return useMemo(() => {
@@ -17,7 +20,10 @@ export function useBegins(selector: string | null): (labels: LabelSet, activeAt:
   }, [answer])
 }
 
-/** The last time in ms when a resolved alert was active; null if not within the last day. @param labels null if the alert is not resolved. */
+/**
+ * The last time in ms when a resolved alert was active; null if not within the last day.
+ * @param labels null if the alert is not resolved.
+ */
 export function useLastActive(labels: LabelSet | null): number | null {
   const query = `max_over_time(max(timestamp(${alertsSelector(labels ?? {})}))[1d:1m])`
   const found = useApi<Vector>(labels === null ? '' : 'api/v1/query', { query }).answer?.data.result[0]

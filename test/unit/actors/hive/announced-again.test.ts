@@ -1,4 +1,5 @@
-// A replica of a shard that begins in the middle of the log has missed which series the refs of writers stand for. Whoever writes hears of that, and announces them again.
+// A replica of a shard that begins in the middle of the log has missed which series the refs of writers stand for.
+// Whoever writes hears of that, and announces them again.
 import { expect, it } from 'vitest'
 import { HiveLog } from '../../../../actors/hive/hive-log.ts'
 import { LogAppender } from '../../../../actors/storage-shard/main/appender.ts'

@@ -20,8 +20,8 @@ const table = {
 }
 
 /**
- * A hive as node 1 sees it. `asked` lists the requests: node:shards, then `?` where the node first looks up the ends of the logs, `!` where no other node could
- * answer, and `~` where partial replicas may.
+ * A hive as node 1 sees it. `asked` lists the requests: node:shards, then `?` where the node first looks up the ends of the logs, `!` where
+ * no other node could answer, and `~` where partial replicas may.
  */
 function hive({
   dead = [],

@@ -1,4 +1,5 @@
-// What the servers took just before they went away comes to no replica until they are back: readers see it before, and wait for it no longer.
+// What the servers took just before they went away comes to no replica until they are back: readers see it before,
+// and wait for it no longer.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { seededRng } from '../../../../src/base/rng.ts'

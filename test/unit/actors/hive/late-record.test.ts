@@ -1,5 +1,5 @@
-// A record whose answer is overdue is spooled, and acknowledged. The first copy of it may still arrive, after newer samples of others: then its samples are
-// late, and are taken from the copy that was spooled.
+// A record whose answer is overdue is spooled, and acknowledged. The first copy of it may still arrive, after newer samples of others: then
+// its samples are late, and are taken from the copy that was spooled.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { seededRng } from '../../../../src/base/rng.ts'

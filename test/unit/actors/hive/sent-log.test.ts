@@ -1,4 +1,5 @@
-// The servers have lost a log, and another one has taken its place: whoever sends reads on to the end of the old one, and then the new one from its beginning.
+// The servers have lost a log, and another one has taken its place: whoever sends reads on to the end of the old one,
+// and then the new one from its beginning.
 import { expect, it } from 'vitest'
 import { SentLog } from '../../../../actors/hive/sent-log.ts'
 import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'

@@ -25,7 +25,9 @@ it.each([
   ['handOver', { isSending: true, isPartitioned: true, isLost: true }],
 ])('%s: %j', (expected, differences) => expect(nextStep({ ...view, ...differences })).toBe(expected))
 
-/** Node 1 with a replica of the only shard. `stored` is the value at the servers, `kept` what the node has written to its disk at its end. */
+/**
+ * Node 1 with a replica of the only shard. `stored` is the value at the servers, `kept` what the node has written to its disk at its end.
+ */
 function sender(ready, stored = null) {
   const clock = simulatedClock(1.7e12)
   const at = { stored, version: stored === null ? 0 : 1, kept: null, bases: [] }
