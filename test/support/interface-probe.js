@@ -10,7 +10,9 @@ const program = process.argv[2]
 globalThis.interfaceProbe = {
   flags: (table) =>
     print(
-      table.flatMap((spec) => (spec.alias === undefined ? [spec] : [spec, { ...spec, name: spec.alias }])).flatMap(({ name, values = [] }) => ['', ...values.map((v) => `=${v}`)].map((value) => `flag ${program} --${name}${value}`)),
+      table
+        .flatMap((spec) => (spec.alias === undefined ? [spec] : [spec, { ...spec, name: spec.alias }]))
+        .flatMap(({ name, values = [] }) => ['', ...values.map((v) => `=${v}`)].map((value) => `flag ${program} --${name}${value}`)),
     ),
   routes: (routes) =>
     print(
