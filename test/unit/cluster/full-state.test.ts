@@ -6,7 +6,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 
 it('a state that is too large arrives in several exchanges', () => {
   const rng = seededRng(1)
-  const data = Buffer.concat(Array.from({ length: 1000 }, (_, i) => encodeDelimited((writer) => writer.string(1, `message ${i}`))))
+  const data = Buffer.concat(Array.from({ length: 1000 }, (_, i) => encodeDelimited(Buffer.from(`message ${i}`))))
   const parts = [
     { key: 'nfl', data },
     { key: 'sil', data: data.subarray(0, 0) },

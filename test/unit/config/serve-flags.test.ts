@@ -105,7 +105,8 @@ it.each([
 it('shows flags as the API does', () => {
   const { flags } = good('--web.listen-address=:1', '--web.listen-address=:2', '--storage.tsdb.wal-segment-size=100MB')
   const shown = flagsForApi(flags, { 'storage.tsdb.retention.time': 15 * 86_400_000 })
-  expect(Object.keys(shown)).toHaveLength(serveFlagTable.length)
+  // --cluster.copies is shown beside its new name
+  expect(Object.keys(shown)).toHaveLength(serveFlagTable.length + 1)
   expect(shown).toMatchObject({
     'web.listen-address': ':1,:2',
     'query.lookback-delta': '5m',
