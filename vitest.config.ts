@@ -5,8 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 // These tests leave nothing behind. One process runs many of their files, so it loads and optimizes the sources once.
 // The soak test is excluded because it measures the memory of its process
 const simulated = ['test/sim/!(soak).test.ts']
-// The test of the discovery manager needs a process that has not loaded Consul's mechanism
-const unit = ['test/{unit,conformance,tidy}/**/!(manager).test.ts']
+const unit = ['test/{unit,conformance,tidy}/**/*.test.ts']
 
 const root = import.meta.dirname.replaceAll('\\', '/')
 /** The program's sources, except for the web application, whose JSX Node cannot load. */

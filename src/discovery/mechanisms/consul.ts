@@ -83,9 +83,10 @@ const prefix = '__meta_consul_'
 
 function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
   const client = ports.http.client(options.http)
+  const api = consulApi(options, ports, client)
   const stopped = new AbortController()
   return {
-    start: (emit) => void watchServices(consulApi(options, ports, client), options, ports, emit, stopped.signal),
+    start: (emit) => void watchServices(api, options, ports, emit, stopped.signal),
     stop: () => {
       stopped.abort()
       void client.close()
