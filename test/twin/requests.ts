@@ -9,6 +9,7 @@ import { parseMetricSelector } from '../../src/promql/parse/parse.ts'
 import { decodeChunk } from '../../src/tsdb/chunks/decode.ts'
 import { numbersOf, seriesKey } from '../support/query-responses.ts'
 import type { Server } from '../support/server.ts'
+import { isVersion3 } from './reference.ts'
 
 export type Request = (server: Server) => Promise<Map<string, string[]>>
 export type Range = Readonly<{ startMs: number; endMs: number }>
@@ -85,9 +86,17 @@ export const remoteRead =
     const bytes = new Uint8Array(await response.arrayBuffer())
     if (!response.ok) throw new Error(Buffer.from(bytes).toString())
     const all =
-      form === 'chunks' ? decodeFrames(bytes, 1, 1 << 30)[0].map((one) => decoded(one, range)) : decodeReadResponse(bytes, 1 << 30)[0]
+      form === 'chunks'
+        ? decodeFrames(bytes, 1, 1 << 30)[0].map((one) => decoded(one, range))
+        : decodeReadResponse(bytes, 1 << 30)[0].map((one) => (isVersion3 ? one : within(one, range)))
     return new Map(all.filter(({ times }) => times.length > 0).map((one) => [seriesKey(labelsToObject(one.labels)), sampleNumbers(one)]))
   }
+
+/** After a deletion, Prometheus 2.42 also returns samples outside the range. */
+function within({ labels, times, values, histograms }, { startMs, endMs }: Range) {
+  const isKept = (_, i: number): boolean => times[i] >= startMs && times[i] <= endMs
+  return { labels, times: times.filter(isKept), values: values.filter(isKept), histograms: histograms?.filter(isKept) ?? null }
+}
 
 /** A chunk may begin before the range, and end after it. */
 function decoded({ labels, chunks }, { startMs, endMs }: Range) {
