@@ -176,7 +176,9 @@ export class BlockCut {
     for (;;) {
       const { minTime, maxTime } = bounds()
       if (!(maxTime > minTime)) return null
-      const ulid = blockUlid(first.id, minTime, maxTime, 'snapshot', largest(shards.map(({ applied }) => applied)))
+      // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different names.
+      const kind = ['snapshot', ...shards.slice(1).map(({ id }) => id)].join(' ')
+      const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
       const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
       if (isWritten()) return ulid
       const version = versionOf(shards)
