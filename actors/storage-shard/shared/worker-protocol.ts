@@ -3,6 +3,7 @@
 import type { ErrorCode } from '../../../src/base/errors.ts'
 import type { FloatEncoding } from '../../../src/tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import type { MemoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { HeadMemory } from '../../../src/tsdb/head/head.ts'
 
@@ -20,6 +21,10 @@ export type WorkerSetup = Readonly<{
   blockSegmentBytesMax: number
   /** Chunk bytes of the head kept in memory. */
   residentBytesMax: number
+  /** The budget of the whole process; default: no limit. */
+  memory?: MemoryBudget
+  /** The number of workers that share the budget; default: 1. */
+  workers?: number
   /** Size of a segment of head chunks; default: a mebibyte. */
   headSegmentBytes?: number
   exemplarsMax: number

@@ -1,6 +1,7 @@
 // The open blocks of one storage worker: those that its shards have cut, and foreign ones that other programs left in the data directory.
 // `reload` detects blocks that were added or removed. head-cuts.ts creates blocks, and block-compaction.ts merges them.
 import type { Logger } from '../../../src/base/logger.ts'
+import { cacheBytes, memoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
@@ -29,7 +30,7 @@ const damagedPrefix = 'damaged-'
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
   views: ReadViews
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers'>
   log: Logger
   metrics: BlockMetrics
   shards: ReadonlyMap<number, Shard>
@@ -45,7 +46,7 @@ export class WorkerBlocks {
   readonly #metrics: BlockMetrics
   readonly #shards: ReadonlyMap<number, Shard>
   readonly #onChange: () => void
-  readonly #cache = new PageCache(pageCacheBytes)
+  readonly #cache: PageCache
   readonly #blocks = new Map<string, BlockReader>()
   readonly #foreign: ForeignBlocks
   #parts: readonly BlockPart[] | null = null
@@ -62,6 +63,8 @@ export class WorkerBlocks {
     this.#metrics = metrics
     this.#shards = shards
     this.#onChange = onChange
+    const { memory = memoryBudget(Infinity), workers = 1 } = setup
+    this.#cache = new PageCache(cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers)
     this.#foreign = new ForeignBlocks({
       disk,
       cache: this.#cache,

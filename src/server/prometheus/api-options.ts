@@ -3,7 +3,7 @@ import type { Random } from '../../ports/random.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
 
-export function apiOptions({ flags, features, externalUrl, routePrefix, memoryBytesMax }: Settings, random: Random): ApiOptions {
+export function apiOptions({ flags, features, externalUrl, routePrefix, memory }: Settings, random: Random): ApiOptions {
   return {
     listenAddresses: flags['web.listen-address'],
     webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
@@ -12,7 +12,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memoryBy
     routePrefix,
     readTimeoutMs: flags['web.read-timeout'],
     connectionsMax: flags['web.max-connections'],
-    responseBytesMax: Math.min(1 << 30, memoryBytesMax / 4),
+    responseBytesMax: Math.min(1 << 30, memory.limitBytes / 4),
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],
     enableAdminApi: flags['web.enable-admin-api'],

@@ -246,7 +246,7 @@ function statusBackend(deps: BackendDependencies): StatusBackend {
       corruptionCount: deps.storage().logFiles.damage.length,
       goroutineCount: process.getActiveResourcesInfo().length,
       maxProcs: deps.storage().workers.count + 1,
-      memoryLimitBytes: Math.min(settings.memoryBytesMax, Number.MAX_SAFE_INTEGER),
+      memoryLimitBytes: Math.min(settings.memory.limitBytes, Number.MAX_SAFE_INTEGER),
       gogc: String(deps.loaded().config.gogc),
       godebug: '',
       storageRetention: retentionText(deps.loaded().config.storage),

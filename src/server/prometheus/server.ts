@@ -6,6 +6,7 @@
 import { hostname } from 'node:os'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import { budgetMetrics } from '../../base/memory-budget.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { Api } from '../../api/edge/server.ts'
 import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
@@ -143,6 +144,7 @@ export class Server {
   async listen(): Promise<void> {
     const logger = this.#logger
     this.#metrics.collect(processMetrics(this.#startTimeMs, buildInfo))
+    this.#metrics.collect(() => budgetMetrics(this.#settings.memory))
     this.#watch.start()
     this.#metrics.collect(() => this.#watch.metrics())
     this.#notifications.add(notices.starting)

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../base/errors.ts'
+import { memoryBudget, type MemoryBudget } from '../../base/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
 import { kubernetesFlagTable } from '../../config/kubernetes-flags.ts'
@@ -36,8 +37,7 @@ export type Settings = Readonly<{
   retentionDefault: Readonly<{ timeMs: number; sizeBytes: number }>
   /** --log.level. `runtime.log_level` of the configuration overrides it. */
   logLevel: LogLevel
-  /** Infinity: no limit. */
-  memoryBytesMax: number
+  memory: MemoryBudget
 }>
 
 const retentionTimeDefaultMs = 15 * 86_400_000
@@ -89,7 +89,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
       sizeBytes: flags['storage.tsdb.retention.size'],
     },
     logLevel: flags['log.level'] as LogLevel,
-    memoryBytesMax: memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null),
+    memory: memoryBudget(memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null)),
   }
 }
 

@@ -56,6 +56,7 @@ export function openNodeStorage(
       blockSegmentBytesMax: flags['storage.tsdb.max-block-chunk-segment-size'] || 512 << 20,
       walSegmentBytes: flags[isAgent ? 'storage.agent.wal-segment-size' : 'storage.tsdb.wal-segment-size'] || 128 << 20,
       walCompression: logCompression(settings),
+      memory: settings.memory,
       startTimes: features.has('st-storage'),
       ...storageSettings(settings, loaded),
     },

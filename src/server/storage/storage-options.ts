@@ -1,4 +1,5 @@
 // The options of a node's storage.
+import type { MemoryBudget } from '../../base/memory-budget.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { BlockOptions } from '../../../actors/storage-shard/shared/worker-protocol.ts'
 
@@ -43,6 +44,8 @@ export type StorageOptions = Readonly<{
   snapshotTailUs?: number
   /** The longest time between two snapshots of a shard. */
   snapshotEveryMs?: number
+  /** Default: no limit. */
+  memory?: MemoryBudget
   /** The size of the heads' chunks in memory, and of one segment of chunks. */
   headResidentBytes?: number
   headSegmentBytes?: number

@@ -5,6 +5,7 @@
 //   ‹data›/promhive/ended/        heads without new samples (ended-heads.ts)
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import { cacheBytes, memoryBudget } from '../../base/memory-budget.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerPort } from '../../ports/compute.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
@@ -228,6 +229,7 @@ function newWorkers(
   heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied'>,
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
+  const { memory = memoryBudget(Infinity) } = options
   return new StorageWorkers({
     compute,
     entry: deps.workerProgram === undefined ? storageWorker : { ...storageWorker, inline: deps.workerProgram },
@@ -244,7 +246,9 @@ function newWorkers(
       chunkRangeMs: options.chunkRangeMs,
       forgetsChunks: options.forgetsChunks ?? false,
       blockSegmentBytesMax: options.blockSegmentBytesMax,
-      residentBytesMax: Math.floor((options.headResidentBytes ?? residentBytesMax) / options.workers),
+      residentBytesMax: Math.floor((options.headResidentBytes ?? cacheBytes(memory, 'headChunks', residentBytesMax)) / options.workers),
+      memory,
+      workers: Math.min(options.workers, layout.shards),
       ...(options.headSegmentBytes !== undefined && { headSegmentBytes: options.headSegmentBytes }),
       exemplarsMax: Math.floor(options.exemplarsMax / options.workers),
       snapshotEveryMs: options.snapshotEveryMs ?? snapshotEveryMs,
