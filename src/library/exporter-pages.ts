@@ -38,7 +38,15 @@ export function exporterSurface({ name, version, about, telemetryPath, registry,
       onError(error)
     },
   })
-  const get = (path: string, handler: Route['handler']): Route => ({ methods: ['GET', 'HEAD'], path, handler, compress: false, api: false })
+  // An exporter has no access file. Users of its web configuration apply to all routes.
+  const get = (path: string, handler: Route['handler']): Route => ({
+    methods: ['GET', 'HEAD'],
+    path,
+    right: 'none',
+    handler,
+    compress: false,
+    api: false,
+  })
   const routes = [
     get(
       telemetryPath,

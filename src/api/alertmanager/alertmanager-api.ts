@@ -88,6 +88,7 @@ export function alertmanagerSurface(
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/debug/*',
+      right: 'admin',
       label: '/debug/*subpath',
       handler: (request) => profileResponse(options.profiles, options.externalUrl, request),
     },

@@ -35,16 +35,18 @@ const historyMax = 200
 
 export function explainRoutes(backend: AlertmanagerBackend): Route[] {
   return [
-    { methods: ['GET'], path: '/api/promhive/decisions', api: true, handler: ({ form }) => json(explain(backend, form)) },
+    { methods: ['GET'], path: '/api/promhive/decisions', right: 'read', api: true, handler: ({ form }) => json(explain(backend, form)) },
     {
       methods: ['GET'],
       path: '/api/promhive/groups',
+      right: 'read',
       api: true,
       handler: () => json(backend.groups().map((group) => groupJson(backend, group))),
     },
     {
       methods: ['POST'],
       path: '/api/promhive/groups/flush',
+      right: 'admin',
       api: true,
       handler: async ({ form }) => {
         const key = form.first('group')
@@ -52,8 +54,14 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
         return json(backend.groups().filter((group) => group.key === key).map((group) => groupJson(backend, group))) // prettier-ignore
       },
     },
-    { methods: ['GET'], path: '/api/promhive/receivers', api: true, handler: ({ form }) => json(receiversOf(backend, form)) },
-    { methods: ['GET'], path: '/api/promhive/history', api: true, handler: ({ form }) => json(history(backend, form)) },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/receivers',
+      right: 'read',
+      api: true,
+      handler: ({ form }) => json(receiversOf(backend, form)),
+    },
+    { methods: ['GET'], path: '/api/promhive/history', right: 'read', api: true, handler: ({ form }) => json(history(backend, form)) },
   ]
 }
 

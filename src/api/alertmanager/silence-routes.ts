@@ -21,16 +21,18 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
   const path = '/api/v2/silence/:id'
   const label = '/api/v2/silence/{silenceID}'
   return [
-    { methods: ['GET'], path: '/api/v2/silences', handler: ({ form }) => json(listSilences(backend, form)) },
+    { methods: ['GET'], path: '/api/v2/silences', right: 'read', handler: ({ form }) => json(listSilences(backend, form)) },
     {
       methods: ['POST'],
       path: '/api/v2/silences',
+      right: 'silence',
       ownBody: true,
       handler: async ({ raw }) => json({ silenceID: await silences.set(readSilence(await readJson(raw, 'silence'), backend)) }),
     },
     {
       methods: ['GET'],
       path,
+      right: 'read',
       label,
       handler: ({ parameters }) => {
         const silence = silences.get(idOf(parameters['id']!))
@@ -40,6 +42,7 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
     {
       methods: ['DELETE'],
       path,
+      right: 'silence',
       label,
       handler: async ({ parameters }) => {
         const id = idOf(parameters['id']!)

@@ -30,16 +30,18 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
     }
   }
   return [
-    { methods: ['GET'], path: '/api/v2/status', handler: () => json(status()) },
+    { methods: ['GET'], path: '/api/v2/status', right: 'read', handler: () => json(status()) },
     // entries have the shape of those of Prometheus' /api/v1/notifications, so that the web application shows both alike
     {
       methods: ['GET'],
       path: '/api/promhive/notices',
+      right: 'read',
       handler: () => json(Array.from(backend.notices, (text) => ({ text, active: true }))),
     },
     {
       methods: ['GET'],
       path: '/api/v2/receivers',
+      right: 'read',
       handler: ({ form }) => {
         const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
         return json(
@@ -53,6 +55,7 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       methods: ['GET', 'POST', 'PUT', 'DELETE'],
       readsOnly: true,
       path: '/api/v1/*',
+      right: 'login',
       handler: () =>
         json({ status: 'deprecated', error: 'Alertmanager has no API v1 since version 0.27: API v2 has the same routes' }, 410),
     },
@@ -63,12 +66,13 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
 export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promise<readonly MetricFamily[]>): Route[] {
   return [
     ...['/-/healthy', '/-/ready'].flatMap((path): Route[] => [
-      { methods: ['GET'], path, handler: () => plain(200, 'OK') },
-      { methods: ['HEAD'], path, handler: () => plain(200, '') },
+      { methods: ['GET'], path, right: 'none', handler: () => plain(200, 'OK') },
+      { methods: ['HEAD'], path, right: 'none', handler: () => plain(200, '') },
     ]),
     {
       methods: ['POST'],
       path: '/-/reload',
+      right: 'admin',
       handler: async () => {
         try {
           await backend.reload()
@@ -81,6 +85,7 @@ export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promi
     {
       methods: ['GET'],
       path: '/metrics',
+      right: 'read',
       compress: true,
       handler: async ({ header }) => {
         const format = writtenFormat(header('accept'))

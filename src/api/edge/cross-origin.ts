@@ -71,6 +71,8 @@ export const isUnsafeMethod = (method: string | undefined): boolean => method !=
 export const preflightRoute = (path: string, allowedMethods: string): Route => ({
   methods: ['OPTIONS'],
   path,
+  // Browsers send no credentials with a preflight request.
+  right: 'none',
   handler: ({ header }) => {
     const requested = header('access-control-request-headers')
     const headers = {

@@ -2,6 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
+import { rights } from '../../../protocols/http/caller.ts'
+import { assert } from '../../base/assert.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -47,6 +49,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   // A flag may give a route the path of another one. Fastify rejects duplicates, so only the last one is registered.
   const unique = new Map<string, RouteOptions>()
   const add = (route: Route, url: string, constraints = {}): void => {
+    assert([...rights, 'login', 'none'].includes(route.right), `the route ${route.path} does not declare the right that it needs`)
     const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
     for (const method of route.methods) {
       const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }

@@ -1,5 +1,6 @@
 // The types of routes, of their requests, and of the common behaviour of a program's routes.
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Right } from '../../../protocols/http/caller.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Span } from '../../base/span.ts'
 import type { ApiResponse } from './envelope.ts'
@@ -86,6 +87,11 @@ export type Route = Readonly<{
   methods: readonly string[]
   /** The path below the route prefix, with `:name` for parameters and an optional `*` at the end. */
   path: string
+  /**
+   * What a caller needs if the server has an access file. `login`: any known caller, for routes that reveal no data.
+   * `none`: the route is open to everybody. A program with a route that lacks this field does not start.
+   */
+  right: Right | 'login' | 'none'
   /** The label `handler` of the request metrics, as in Prometheus. Default: `path`. */
   label?: string
   handler: Handler

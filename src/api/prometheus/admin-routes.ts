@@ -29,6 +29,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
     {
       methods: change,
       path: '/api/v1/admin/tsdb/delete_series',
+      right: 'admin',
       openapi: {
         tag: 'admin',
         id: 'delete-series',
@@ -64,6 +65,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
     {
       methods: change,
       path: '/api/v1/admin/tsdb/clean_tombstones',
+      right: 'admin',
       openapi: {
         tag: 'admin',
         id: 'clean-tombstones',
@@ -80,6 +82,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
     {
       methods: change,
       path: '/api/v1/admin/tsdb/snapshot',
+      right: 'admin',
       openapi: {
         tag: 'admin',
         id: 'snapshot',

@@ -24,11 +24,13 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/api/promhive/query_parts',
+      right: 'read',
       handler: ({ form }) => success(language.parts(form.first('query'))),
     },
     {
       methods: ['GET'],
       path: '/api/promhive/alert_counts',
+      right: 'read',
       api: true,
       handler: async () => {
         const targetsDown = (await targets.active()).reduce((sum, { health }) => sum + Number(health === 'down'), 0)
@@ -54,14 +56,16 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
     {
       methods: ['GET'],
       path: '/api/promhive/discovered',
+      right: 'read',
       api: true,
       handler: async ({ form }) => success(discoveredCounts(await targets.active(), await targets.dropped(), form.first('search'))),
     },
-    { methods: ['GET'], path: '/api/promhive/flag_defaults', api: true, handler: () => success(status.flagDefaults()) },
+    { methods: ['GET'], path: '/api/promhive/flag_defaults', right: 'read', api: true, handler: () => success(status.flagDefaults()) },
     {
       ...own,
       methods: ['GET'],
       path: '/api/promhive/queries',
+      right: 'read',
       handler: () => {
         const { running, slowest } = queries.known()
         const data: QueriesOfServer = { running: running.map(queryData), slowest: slowest.map(queryData), canStop: options.enableAdminApi }
@@ -72,6 +76,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       ...own,
       methods: ['POST'],
       path: '/api/promhive/queries/stop',
+      right: 'admin',
       handler: ({ form }) => {
         if (!options.enableAdminApi)
           throw new PromhiveError('UNAVAILABLE', 'stopping queries is part of the admin API: start this server with --web.enable-admin-api')
@@ -83,11 +88,18 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
     },
   ]
   if (cluster !== null)
-    routes.push({ ...own, methods: ['GET'], path: '/api/promhive/copies', handler: async () => success(await cluster.copies()) })
+    routes.push({
+      ...own,
+      methods: ['GET'],
+      path: '/api/promhive/copies',
+      right: 'read',
+      handler: async () => success(await cluster.copies()),
+    })
   if (alertmanager !== null) {
-    const change = (method: string, path: string, ownBody: boolean): Route => ({
+    const change = (method: string, path: string, right: 'silence' | 'admin', ownBody: boolean): Route => ({
       methods: [method],
       path: `/alertmanager${path}`,
+      right,
       ...(ownBody && { ownBody }),
       handler: (request) => {
         // permission to read the server does not include permission to silence alerts
@@ -100,12 +112,13 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       },
     })
     routes.push(
-      change('POST', '/api/v2/silences', true),
-      change('DELETE', '/api/v2/silence/:id', false),
-      change('POST', '/api/promhive/groups/flush', false),
+      change('POST', '/api/v2/silences', 'silence', true),
+      change('DELETE', '/api/v2/silence/:id', 'silence', false),
+      change('POST', '/api/promhive/groups/flush', 'admin', false),
       {
         methods: ['GET'],
         path: '/alertmanager/*',
+        right: 'read',
         label: '/alertmanager/*path',
         api: true,
         handler: (request) => alertmanager(`GET /${request.parameters['*'] ?? ''}`)?.(request) ?? notFound(),

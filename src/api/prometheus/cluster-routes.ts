@@ -22,6 +22,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
   const order = (path: string, give: (node: string) => Promise<void>): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
+    right: 'admin',
     serverOnly: true,
     needsReady: false,
     handler: async ({ form }) => {
@@ -32,7 +33,14 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
     },
   })
   return [
-    { methods: ['GET'], path: '/api/v1/cluster', serverOnly: true, needsReady: false, handler: () => success(cluster.status()) },
+    {
+      methods: ['GET'],
+      path: '/api/v1/cluster',
+      right: 'read',
+      serverOnly: true,
+      needsReady: false,
+      handler: () => success(cluster.status()),
+    },
     order('drain', (node) => cluster.drain(node)),
     order('restore', (node) => cluster.restore(node)),
     order('rebalance', () => cluster.rebalance()),

@@ -20,10 +20,16 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
   const { dashboards } = backend
   const own = { methods: ['GET'], api: true, serverOnly: true }
   return [
-    { ...own, path: '/api/promhive/dashboards', handler: async ({ form }) => success(await dashboards.list(form.all('metric'))) },
+    {
+      ...own,
+      path: '/api/promhive/dashboards',
+      right: 'read',
+      handler: async ({ form }) => success(await dashboards.list(form.all('metric'))),
+    },
     {
       ...own,
       path: '/api/promhive/dashboard',
+      right: 'read',
       handler: async ({ form, header }) => {
         const uid = form.first('uid')
         if (form.first('file') === '1') {

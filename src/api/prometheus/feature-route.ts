@@ -12,6 +12,7 @@ export function featureRoute({ backend, options }: Edge): ApiRoute {
   return {
     methods: get,
     path: '/api/v1/features',
+    right: 'read',
     openapi: {
       tag: 'features',
       id: 'get-features',

@@ -27,6 +27,7 @@ export function federateRoute(edge: Edge): Route {
   return {
     methods: ['GET'],
     path: '/federate',
+    right: 'read',
     compress: true,
     handler: async ({ form, header, signal }): Promise<ApiResponse> => {
       if (form.problem !== null) return plainError(400, `error parsing form values: ${form.problem}`)

@@ -35,11 +35,18 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
     headers: { Location: to },
   })
   return [
-    { methods: get, path: '/', needsReady: false, handler: () => redirect(externalPath + home) },
-    { methods: get, path: '/graph', needsReady: false, handler: ({ query }) => redirect(`${externalPath}/query?${escapeQuery(query)}`) },
+    { methods: get, path: '/', right: 'login', needsReady: false, handler: () => redirect(externalPath + home) },
+    {
+      methods: get,
+      path: '/graph',
+      right: 'login',
+      needsReady: false,
+      handler: ({ query }) => redirect(`${externalPath}/query?${escapeQuery(query)}`),
+    },
     {
       methods: get,
       path: '/d/*',
+      right: 'login',
       label: '/d/*uid',
       needsReady: false,
       // Grafana's URL of a dashboard, which has a title after the uid that can be ignored
@@ -48,11 +55,12 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
         return redirect(`${externalPath}/dashboard?${escapeQuery(`uid=${encodeURIComponent(uid)}${query === '' ? '' : `&${query}`}`)}`)
       },
     },
-    ...formerFolders.flatMap((folder) => [
-      { methods: get, path: folder, needsReady: false, handler: () => redirect(externalPath + home) },
+    ...formerFolders.flatMap((folder): Route[] => [
+      { methods: get, path: folder, right: 'login', needsReady: false, handler: () => redirect(externalPath + home) },
       {
         methods: get,
         path: `${folder}/*`,
+        right: 'login',
         label: `${folder}/*filepath`,
         needsReady: false,
         handler: ({ parameters, query }: ApiRequest) => {
@@ -71,10 +79,17 @@ function processRoutes(edge: Edge): Route[] {
   const { backend, options } = edge
   const gather = countedScrapes(edge.metrics, async () => backend.status.metrics())
   return [
-    { methods: get, path: '/version', needsReady: false, handler: () => plain(200, JSON.stringify(backend.status.buildInfo()) + '\n') },
+    {
+      methods: get,
+      path: '/version',
+      right: 'login',
+      needsReady: false,
+      handler: () => plain(200, JSON.stringify(backend.status.buildInfo()) + '\n'),
+    },
     {
       methods: get,
       path: '/metrics',
+      right: 'read',
       needsReady: false,
       compress: true,
       handler: async ({ header }) => {
@@ -82,14 +97,15 @@ function processRoutes(edge: Edge): Route[] {
         return { status: 200, contentType: writtenContentTypes[format], body: [writeFamilies(await gather(), format)] }
       },
     },
-    { methods: get, path: '/-/healthy', needsReady: false, handler: () => plain(200, `${options.appName} is Healthy.\n`) },
-    { methods: ['HEAD'], path: '/-/healthy', needsReady: false, handler: () => plain(200, '') },
-    { methods: get, path: '/-/ready', handler: () => plain(200, `${options.appName} is Ready.\n`) },
-    { methods: ['HEAD'], path: '/-/ready', handler: () => plain(200, '') },
+    { methods: get, path: '/-/healthy', right: 'none', needsReady: false, handler: () => plain(200, `${options.appName} is Healthy.\n`) },
+    { methods: ['HEAD'], path: '/-/healthy', right: 'none', needsReady: false, handler: () => plain(200, '') },
+    { methods: get, path: '/-/ready', right: 'none', handler: () => plain(200, `${options.appName} is Ready.\n`) },
+    { methods: ['HEAD'], path: '/-/ready', right: 'none', handler: () => plain(200, '') },
     {
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/debug/*',
+      right: 'admin',
       label: '/debug/*subpath',
       needsReady: false,
       handler: (request) => profileResponse(edge.backend.profiles, edge.options.externalUrl, request),
@@ -103,6 +119,7 @@ function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
     {
       methods: ['POST', 'PUT'],
       path: '/-/quit',
+      right: 'admin',
       needsReady: false,
       handler: () => {
         if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
@@ -116,6 +133,7 @@ function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
     {
       methods: ['POST', 'PUT'],
       path: '/-/reload',
+      right: 'admin',
       needsReady: false,
       handler: async () => {
         if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
@@ -130,6 +148,7 @@ function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
     ...['/-/quit', '/-/reload'].map((path): Route => ({
       methods: get,
       path,
+      right: 'login',
       needsReady: false,
       handler: () => plain(405, 'Only POST or PUT requests allowed'),
     })),
@@ -141,10 +160,11 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
   const { backend, options } = edge
   const externalPath = pathOf(options.externalUrl)
   const routes: Route[] = [
-    { methods: get, path: '/consoles/*', label: '/consoles/*filepath', handler: (request) => consolePage(edge, request) },
+    { methods: get, path: '/consoles/*', right: 'read', label: '/consoles/*filepath', handler: (request) => consolePage(edge, request) },
     ...pages.map((path): Route => ({
       methods: get,
       path,
+      right: 'login',
       needsReady: false,
       compress: true,
       handler: () => page(edge, externalPath),
@@ -152,12 +172,14 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
     ...wellKnownFiles.map((path): Route => ({
       methods: get,
       path,
+      right: 'none',
       needsReady: false,
       handler: () => applicationFile(backend.ui, path.slice(1)),
     })),
     {
       methods: get,
       path: '/assets/*',
+      right: 'none',
       label: '/assets/*filepath',
       needsReady: false,
       compress: true,
@@ -169,6 +191,7 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
     routes.push({
       methods: get,
       path: '/user/*',
+      right: 'read',
       label: '/user/*filepath',
       needsReady: false,
       handler: async ({ parameters }) => {

@@ -15,6 +15,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
     {
       methods: get,
       path: '/api/v1/notifications',
+      right: 'read',
       openapi: {
         tag: 'notifications',
         id: 'get-notifications',
@@ -28,6 +29,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
     {
       methods: get,
       path: '/api/v1/notifications/live',
+      right: 'read',
       openapi: {
         tag: 'notifications',
         id: 'notifications-live',

@@ -31,6 +31,7 @@ export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRou
   return {
     methods: ['GET'],
     path: `${prefix}/openapi.yaml`,
+    right: 'login',
     handler: ({ form }): ApiResponse => {
       const wanted = form.first('openapi_version')
       const version: OpenApiVersion = wanted === '3.2' || wanted === '3.2.0' ? '3.2.0' : '3.1.0'

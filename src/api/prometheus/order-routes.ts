@@ -17,6 +17,7 @@ export function orderRoutes({ backend, options }: Edge): Route[] {
   const order = (path: string, give: (form: Form) => Promise<unknown>): Route => ({
     methods: ['POST'],
     path: `/api/promhive/${path}`,
+    right: 'admin',
     api: true,
     handler: async ({ form }) => {
       if (!options.enableAdminApi)

@@ -147,6 +147,12 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...dashboardRoutes(edge),
     federateRoute(edge),
     ...manageRoutes(edge),
-    { methods: ['OPTIONS'], path: '/api/v1/*', label: '/api/v1/*path', handler: () => ({ status: 204, contentType: '', body: '' }) },
+    {
+      methods: ['OPTIONS'],
+      path: '/api/v1/*',
+      right: 'none',
+      label: '/api/v1/*path',
+      handler: () => ({ status: 204, contentType: '', body: '' }),
+    },
   ]
 }

@@ -160,6 +160,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       methods: both,
       readsOnly: true,
       path: '/api/v1/query',
+      right: 'read',
       openapi: {
         tag: 'query',
         id: 'query',
@@ -181,6 +182,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       methods: both,
       readsOnly: true,
       path: '/api/v1/query_range',
+      right: 'read',
       openapi: {
         tag: 'query',
         id: 'query-range',
@@ -206,6 +208,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       methods: both,
       readsOnly: true,
       path: '/api/v1/query_exemplars',
+      right: 'read',
       openapi: {
         tag: 'query',
         id: 'query-exemplars',
@@ -243,6 +246,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       methods: both,
       readsOnly: true,
       path: '/api/v1/format_query',
+      right: 'read',
       openapi: {
         tag: 'query',
         id: 'format-query',
@@ -257,6 +261,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       methods: both,
       readsOnly: true,
       path: '/api/v1/parse_query',
+      right: 'read',
       openapi: {
         tag: 'query',
         id: 'parse-query',
@@ -294,6 +299,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
     methods: ['GET', 'POST'],
     readsOnly: true,
     path,
+    right: 'read',
     openapi,
     serverOnly: true,
     handler: async (request) => {

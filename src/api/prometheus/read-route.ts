@@ -38,6 +38,7 @@ export function readRoute(edge: Edge): ApiRoute {
     methods: ['POST'],
     readsOnly: true,
     path: '/api/v1/read',
+    right: 'read',
     openapi: {
       tag: 'remote',
       id: 'remote-read',

@@ -41,6 +41,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/rules',
+      right: 'read',
       openapi: {
         tag: 'rules',
         id: 'rules',
@@ -106,6 +107,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/alerts',
+      right: 'read',
       openapi: {
         tag: 'alerts',
         id: 'alerts',
@@ -124,6 +126,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/alertmanagers',
+      right: 'read',
       openapi: {
         tag: 'alerts',
         id: 'alertmanagers',

@@ -63,6 +63,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       methods,
       readsOnly: true,
       path: '/api/v1/search/metric_names',
+      right: 'read',
       openapi: {
         tag: 'metadata',
         id: 'search-metric-names',
@@ -88,6 +89,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       methods,
       readsOnly: true,
       path: '/api/v1/search/label_names',
+      right: 'read',
       openapi: {
         tag: 'labels',
         id: 'search-label-names',
@@ -106,6 +108,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       methods,
       readsOnly: true,
       path: '/api/v1/search/label_values',
+      right: 'read',
       openapi: {
         tag: 'labels',
         id: 'search-label-values',

@@ -88,6 +88,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       methods: both,
       readsOnly: true,
       path: '/api/v1/labels',
+      right: 'read',
       openapi: {
         tag: 'labels',
         id: 'labels',
@@ -104,6 +105,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/label/:name/values',
+      right: 'read',
       openapi: {
         tag: 'labels',
         id: 'label-values',
@@ -134,6 +136,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
     methods: both,
     readsOnly: true,
     path: '/api/v1/series',
+    right: 'read',
     openapi: {
       tag: 'series',
       id: 'series',

@@ -88,6 +88,7 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/config',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'get-status-config',
@@ -99,6 +100,7 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/runtimeinfo',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'get-status-runtimeinfo',
@@ -128,6 +130,7 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/buildinfo',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'get-status-buildinfo',
@@ -139,6 +142,7 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/flags',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'get-status-flags',
@@ -155,6 +159,7 @@ function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/tsdb',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'status-tsdb',
@@ -191,6 +196,7 @@ function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/tsdb/blocks',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'status-tsdb-blocks',
@@ -203,6 +209,7 @@ function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/status/walreplay',
+      right: 'read',
       openapi: {
         tag: 'status',
         id: 'get-status-walreplay',
@@ -220,6 +227,7 @@ function selfMetricsRoute({ backend: { status } }: Edge): ApiRoute {
   return {
     methods: ['GET'],
     path: '/api/v1/status/self_metrics',
+    right: 'read',
     openapi: {
       tag: 'status',
       id: 'get-status-self-metrics',
@@ -255,6 +263,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/promhive/monitors',
+      right: 'read',
       serverOnly: true,
       async handler() {
         const found = await status.monitors()
@@ -266,6 +275,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/promhive/history',
+      right: 'read',
       serverOnly: true,
       async handler() {
         const found = await status.history()

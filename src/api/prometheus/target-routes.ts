@@ -54,6 +54,7 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
   return {
     methods: ['GET'],
     path: '/api/v1/metadata',
+    right: 'read',
     openapi: {
       tag: 'metadata',
       id: 'get-metadata',
@@ -93,6 +94,7 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/scrape_pools',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-scrape-pools',
@@ -104,6 +106,7 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/scrape_pools/config',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-scrape-pool-config',
@@ -124,6 +127,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/targets',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-targets',
@@ -156,6 +160,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/targets/overview',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-targets-overview',
@@ -179,6 +184,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/v1/targets/discovery',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-targets-discovery',
@@ -204,6 +210,7 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
     {
       methods: ['GET'],
       path: '/api/v1/targets/metadata',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-targets-metadata',
@@ -235,6 +242,7 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
     {
       methods: ['GET'],
       path: '/api/v1/targets/relabel_steps',
+      right: 'read',
       openapi: {
         tag: 'targets',
         id: 'get-targets-relabel-steps',

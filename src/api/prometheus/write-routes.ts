@@ -26,6 +26,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
     {
       methods: post,
       path: '/api/v1/write',
+      right: 'write',
       openapi: {
         tag: 'remote',
         id: 'remote-write',
@@ -60,6 +61,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
     {
       methods: post,
       path: '/api/v1/otlp/v1/metrics',
+      right: 'write',
       ...(edge.options.enableOtlpReceiver &&
         edge.backend.otlp !== null && {
           openapi: {

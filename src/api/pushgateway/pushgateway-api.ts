@@ -94,8 +94,8 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     return { status: 200, contentType, body: [writePushedProtobuf([...pushed, ...readPushedText(own)])] }
   }
   const quiet = { needsReady: false, api: false }
-  const route = (methods: readonly string[], path: string, label: string, handler: Route['handler'], more: Partial<Route> = {}): Route => ({
-    ...quiet, methods, path, label, handler, ...more,
+  const route = (methods: readonly string[], path: string, right: Route['right'], label: string, handler: Route['handler'], more: Partial<Route> = {}): Route => ({
+    ...quiet, methods, path, right, label, handler, ...more,
   }) // prettier-ignore
   const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
   const page = (): ApiResponse => groupsPage(backend.groups(), backend.status(), externalPath)
@@ -125,23 +125,24 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       return (status) => requests.labels(String(status), label, method.toLowerCase()).inc()
     },
     routes: [
-      route(['PUT', 'POST'], '/metrics/*', 'push', push, { ...cors, ownBody: true }),
-      route(['DELETE'], '/metrics/*', 'delete', remove, cors),
-      route(['GET', 'HEAD'], '/metrics/*', 'push', () => plainError(405, 'Method Not Allowed')),
-      route(['GET'], options.telemetryPath, '', scrape, { compress: true }),
-      route(['GET'], '/', 'status', page, { compress: true }),
-      route(['GET'], '/status', 'status', page, { compress: true }),
-      route(['GET', 'HEAD'], '/-/healthy', 'healthy', () => plain(200, 'OK')),
-      route(['GET', 'HEAD'], '/-/ready', 'ready', () => plain(200, 'OK')),
-      route(['PUT', 'POST'], '/-/quit', 'quit', quit),
-      route(['GET'], '/-/quit', 'quit', () => plain(405, 'Only POST or PUT requests allowed.')),
-      route(['GET'], '/api/v1/status', 'api/v1/status', () => success(backend.status()), { api: true }),
-      route(['GET'], '/api/v1/metrics', 'api/v1/metrics', () => success(backend.groups().map(groupJson)), { api: true }),
+      route(['PUT', 'POST'], '/metrics/*', 'write', 'push', push, { ...cors, ownBody: true }),
+      route(['DELETE'], '/metrics/*', 'write', 'delete', remove, cors),
+      route(['GET', 'HEAD'], '/metrics/*', 'login', 'push', () => plainError(405, 'Method Not Allowed')),
+      route(['GET'], options.telemetryPath, 'read', '', scrape, { compress: true }),
+      route(['GET'], '/', 'read', 'status', page, { compress: true }),
+      route(['GET'], '/status', 'read', 'status', page, { compress: true }),
+      route(['GET', 'HEAD'], '/-/healthy', 'none', 'healthy', () => plain(200, 'OK')),
+      route(['GET', 'HEAD'], '/-/ready', 'none', 'ready', () => plain(200, 'OK')),
+      route(['PUT', 'POST'], '/-/quit', 'admin', 'quit', quit),
+      route(['GET'], '/-/quit', 'login', 'quit', () => plain(405, 'Only POST or PUT requests allowed.')),
+      route(['GET'], '/api/v1/status', 'read', 'api/v1/status', () => success(backend.status()), { api: true }),
+      route(['GET'], '/api/v1/metrics', 'read', 'api/v1/metrics', () => success(backend.groups().map(groupJson)), { api: true }),
       ...(options.enableAdminApi
         ? [
             route(
               ['PUT'],
               '/api/v1/admin/wipe',
+              'admin',
               'wipe',
               async () => (await backend.wipe(), { status: 202, contentType: '', body: '' }),
               cors,

@@ -14,7 +14,7 @@ async function start(routes, routePrefix = '/') {
   const api = await startEdge(
     { listenAddresses: ['127.0.0.1:0'], webConfig: null, readTimeoutMs: 60_000, connectionsMax: 0, responseBytesMax: 0 },
     () => ({
-      routes: routes.map((route) => ({ methods: ['GET'], path: '/', ...route })),
+      routes: routes.map((route) => ({ methods: ['GET'], path: '/', right: 'read', ...route })),
       routePrefix,
       externalUrl: '',
       corsOrigin: '',
@@ -34,6 +34,12 @@ async function start(routes, routePrefix = '/') {
   }
   return { url, exchange, observed, errors, [Symbol.asyncDispose]: () => api.close(0) }
 }
+
+it('does not start with a route that declares no right', async () => {
+  await expect(start([{ path: '/new', right: undefined, handler: () => plain(200, '') }])).rejects.toThrow(
+    'the route /new does not declare the right that it needs',
+  )
+})
 
 it('keeps the spelling of header names, and adds no charset', async () => {
   await using server = await start([

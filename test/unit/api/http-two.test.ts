@@ -16,7 +16,13 @@ const readTimeoutMs = 300_000
 async function start(http2WithoutTls = true) {
   const clock = new VirtualClock()
   const page = { handler: ({ raw }: ApiRequest): ApiResponse | Promise<ApiResponse> => plain(200, raw.httpVersion) }
-  const route = { methods: ['GET', 'POST'], path: '/', handler: (request: ApiRequest) => page.handler(request), ownBody: true }
+  const route = {
+    methods: ['GET', 'POST'],
+    path: '/',
+    right: 'read',
+    handler: (request: ApiRequest) => page.handler(request),
+    ownBody: true,
+  }
   const api = await startEdge(
     { listenAddresses: ['127.0.0.1:0'], webConfig: null, readTimeoutMs, connectionsMax: 0, responseBytesMax: 0, http2WithoutTls },
     () => ({

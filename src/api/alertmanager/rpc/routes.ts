@@ -27,6 +27,8 @@ export function rpcRoutes(
         methods: readsOnly ? ['GET', 'POST'] : ['POST'],
         readsOnly,
         path: `/api/${service}/${name}`,
+        // GetStatus returns the configuration, and no procedure changes anything.
+        right: service.startsWith('grpc.health.') ? 'none' : 'read',
         label: `/${service}/${name}`,
         handler: async (request) => {
           const { serve } = await import('./serve.ts')
@@ -44,6 +46,7 @@ export function rpcRoutes(
 const unknownProcedure: Route = {
   methods: ['POST'],
   path: '*',
+  right: 'none',
   label: 'unmatched',
   handler: () => async (response) => {
     response.writeHead(200, { 'Content-Type': 'application/grpc' })
