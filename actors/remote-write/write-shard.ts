@@ -5,6 +5,7 @@
 //   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
 //                                                                      │ ▲
 //                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
+import { base64 } from '../../src/base/bytes.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -254,11 +255,6 @@ export class WriteShard {
 function halfOf({ samples, exemplars, histograms }: Request['counts'], part: number): Request['counts'] {
   const half = (count: number): number => (count + part) >> 1
   return { samples: half(samples), exemplars: half(exemplars), histograms: half(histograms) }
-}
-
-/** The compressed message, for the log. */
-function base64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
 }
 
 const kinds = ['samples', 'exemplars', 'histograms'] as const

@@ -1,5 +1,6 @@
 // Runs an actor (machine.ts) for each rule group of this node. In a hive, each group hashes to a work slot that one node owns, and groups
 // are started and stopped as the ownership changes.
+import { escapeQuery } from '../../src/base/escapes.ts'
 import { Serial } from '../../src/base/serial.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
@@ -19,7 +20,6 @@ import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
 import { groupPhaseMs } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
-import { escapeQuery } from '../../src/template/escape-text.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'

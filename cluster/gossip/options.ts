@@ -1,4 +1,4 @@
-// The options of a gossip peer, with Alertmanager's defaults.
+// The options of a gossip peer.
 import type { TlsOptions } from '../../src/model/http-options.ts'
 import type { TlsServing } from '../../src/ports/sockets.ts'
 
@@ -29,22 +29,3 @@ export type GossipOptions = Readonly<{
   /** The contents of `--cluster.tls-config`; null for plain TCP and UDP. `server` is called for every connection. */
   tls: Readonly<{ server: () => TlsServing; client: TlsOptions }> | null
 }>
-
-export const defaultGossipOptions: GossipOptions = {
-  listenAddress: '0.0.0.0:9094',
-  advertiseAddress: '',
-  peers: [],
-  peerName: '',
-  label: '',
-  peersResolveTimeoutMs: 15_000,
-  gossipIntervalMs: 200,
-  pushPullIntervalMs: 60_000,
-  tcpTimeoutMs: 10_000,
-  probeTimeoutMs: 500,
-  probeIntervalMs: 1_000,
-  settleTimeoutMs: 60_000,
-  reconnectIntervalMs: 10_000,
-  reconnectTimeoutMs: 6 * 3_600_000,
-  allowPublicAdvertiseAddress: false,
-  tls: null,
-}

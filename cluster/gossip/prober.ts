@@ -132,16 +132,16 @@ export class Prober {
   /** Pings a member on behalf of another one. */
   onIndirectPing({ sequence: theirs, node, target, nack, source }: IndirectPingMessage, from: NodeAddress): void {
     const { self, send, clock, probeTimeoutMs } = this.#options
-    const asker = source ?? from
+    const requester = source ?? from
     const sequence = this.#next()
     const timer = clock.after(probeTimeoutMs, () => {
       this.#asked.delete(sequence)
-      if (nack) send([{ kind: 'nack', sequence: theirs }], asker)
+      if (nack) send([{ kind: 'nack', sequence: theirs }], requester)
     })
     const ack = (): void => {
       timer.cancel()
       this.#asked.delete(sequence)
-      send([{ kind: 'ack', sequence: theirs }], asker)
+      send([{ kind: 'ack', sequence: theirs }], requester)
     }
     this.#asked.set(sequence, { ack, nack: () => {} })
     send([{ kind: 'ping', sequence, node, source: self.address, sourceNode: self.name }], target)

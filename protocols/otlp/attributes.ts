@@ -3,6 +3,8 @@
 //   AnyValue  1 string   2 bool   3 int   4 double   5 array { 1 values* }   6 list { 1 KeyValue* }   7 bytes
 //
 // Source: opentelemetry/proto/common/v1/common.proto; the texts are the same as those of pdata's Value.AsString.
+import { base64 } from '../../src/base/bytes.ts'
+import { unicodeEscape } from '../../src/base/escapes.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 
 export type Attribute = readonly [key: string, value: string]
@@ -153,11 +155,5 @@ function jsonOf(value: Value): string | null {
 }
 
 function jsonText(text: string): string {
-  return JSON.stringify(text).replace(/[\u2028\u2029]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
-}
-
-function base64(bytes: Uint8Array): string {
-  let binary = ''
-  for (const byte of bytes) binary += String.fromCharCode(byte)
-  return btoa(binary)
+  return JSON.stringify(text).replace(/[\u2028\u2029]/g, unicodeEscape)
 }

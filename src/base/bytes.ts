@@ -13,6 +13,25 @@ export function utf8Text(bytes: Uint8Array): string {
   return strict.decode(bytes)
 }
 
+/** Length in UTF-8, in bytes. */
+export function utf8Length(text: string): number {
+  let bytes = text.length
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i)
+    if (unit < 0x80) continue
+    if (unit < 0x800) bytes += 1
+    else if (unit >= 0xd800 && unit <= 0xdbff && i + 1 < text.length && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00) {
+      bytes += 2 // a surrogate pair takes four bytes
+      i++
+    } else bytes += 2
+  }
+  return bytes
+}
+
+export function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+}
+
 /** A buffer that grows as it is written. Numbers are little-endian unless a method says otherwise. */
 export class ByteWriter {
   bytes: Uint8Array

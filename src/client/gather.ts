@@ -80,10 +80,10 @@ function nameOf(source: Collector): string {
 
 function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[], errors: Error[]): Gathered {
   const families = new Map<string, Family>()
-  const told = new Set<string>()
+  const reported = new Set<string>()
   const refuse = (name: string, why: string): null => {
-    if (!told.has(name + why)) errors.push(new MetricError(`cannot show all of ${name}: ${why}`))
-    told.add(name + why)
+    if (!reported.has(name + why)) errors.push(new MetricError(`cannot show all of ${name}: ${why}`))
+    reported.add(name + why)
     return null
   }
   const familyOf = (desc: Desc): Family | null => {

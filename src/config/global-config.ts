@@ -152,7 +152,7 @@ export function protocolProblem(protocol: string): string | null {
 
 /** Replaces `${name}`, `$name` and `$$`. For missing or empty variables, inserts nothing and warns. @see Go os.Expand */
 function expandVariables(value: string, options: { env: (name: string) => string | undefined; warn: (message: string) => void }): string {
-  const look = (name: string): string => {
+  const lookUp = (name: string): string => {
     if (name === '$') return '$'
     const found = options.env(name) ?? ''
     if (found === '') options.warn(`Empty environment variable name=${name}`)
@@ -162,7 +162,7 @@ function expandVariables(value: string, options: { env: (name: string) => string
     /\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*)|(\{[^}]*$))/g,
     (_, braced?: string, sign?: string, word?: string) => {
       const name = braced ?? sign ?? word
-      return name === undefined || name === '' ? '' : look(name)
+      return name === undefined || name === '' ? '' : lookUp(name)
     },
   )
 }

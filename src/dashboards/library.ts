@@ -76,7 +76,7 @@ export class DashboardLibrary {
    * @param exists returns which of the metrics that built-in dashboards need exist.
    */
   async list(metrics: ReadonlySet<string>, exists: (metrics: readonly string[]) => Promise<ReadonlySet<string>>): Promise<DashboardList> {
-    await this.look()
+    await this.refresh()
     const there = await exists([...new Set(this.#own.flatMap(({ needs }) => needs))])
     const { entries: all, problems } = this.#entries()
     const entries = all.filter(({ needs }) => needs.length === 0 || needs.some((name) => there.has(name)))
@@ -103,7 +103,7 @@ export class DashboardLibrary {
   }
 
   async #document(uid: string): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
-    await this.look()
+    await this.refresh()
     for (const [path, { stamp, entries, source }] of this.#known) {
       const entry = entries.find(({ listed }) => listed.uid === uid)
       if (entry === undefined) continue
@@ -143,7 +143,7 @@ export class DashboardLibrary {
   }
 
   /** Reads files that have changed since the last check, unless that was a moment ago. */
-  look(): Promise<void> {
+  refresh(): Promise<void> {
     if (this.#sources.length === 0) return Promise.resolve()
     if (this.#looked !== null) return this.#looked
     if (this.#clock.monotonicMs() - this.#lookedMs < lookEveryMs) return Promise.resolve()

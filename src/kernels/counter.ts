@@ -2,6 +2,7 @@
 // The results are bit for bit those of prometheus promql/functions.go.
 // Overlapping windows cost no more than others, because counter resets are found once for each series.
 import type { WindowFrame } from './window.ts'
+import { firstAfter } from './window.ts'
 
 /** Finds the indexes at which a value is below the previous one, ascending. Returns their number. */
 function findFalls(values: Float64Array, length: number, into: Uint32Array): number {
@@ -239,7 +240,7 @@ export function extendedGrowth(
     const start = end - rangeMs
     let last = b - 1
     // Like Prometheus, does not search in the last sample
-    let first = Math.max(a, firstBeyond(times, a, last, start) - 1)
+    let first = Math.max(a, firstAfter(times, a, last, start) - 1)
     if (smoothed) last = firstAtOrBeyond(times, a, last, end)
     if (times[last]! <= start) continue
     const firstMs = times[first]!
@@ -320,16 +321,6 @@ export function extendedGrowth(
 export function interpolated(t1: number, v1: number, t2: number, v2: number, at: number, isCounter: boolean): number {
   const from = isCounter && v2 < v1 ? 0 : v1
   return from + ((v2 - from) * (at - t1)) / (t2 - t1)
-}
-
-/** First index in [from, to) with time > limit; `to` if there is none. */
-export function firstBeyond(times: Float64Array, from: number, to: number, limit: number): number {
-  while (from < to) {
-    const middle = (from + to) >>> 1
-    if (times[middle]! > limit) to = middle
-    else from = middle + 1
-  }
-  return from
 }
 
 /** First index in [from, to) with time ≥ limit; `to` if there is none. */

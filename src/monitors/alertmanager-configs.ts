@@ -129,7 +129,7 @@ export class AlertmanagerConfigs {
   }
 
   /** Checks all resources again, because the configuration file has changed. */
-  look(): void {
+  refresh(): void {
     for (const [, entry] of [...this.#entries].sort(([a], [b]) => compareText(a, b))) this.#derive(entry)
     this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
     for (const state of ['used', 'rejected', 'waiting'] as const)
@@ -147,7 +147,7 @@ export class AlertmanagerConfigs {
     if ([...this.#unread.values()].includes('pending')) return
     this.#timer ??= this.#ports.clock.after(settleMs, () => {
       this.#timer = null
-      this.look()
+      this.refresh()
       const now = JSON.stringify(this.sections())
       if (now !== this.#reported) this.#changed()
       this.#reported = now

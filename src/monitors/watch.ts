@@ -346,7 +346,7 @@ export class Monitors {
       // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back all results
       for (const id of Array.from(this.#dirty)) {
         this.#dirty.delete(id)
-        if (this.#look(id)) this.#unsent = true
+        if (this.#refresh(id)) this.#unsent = true
         if (clock.monotonicMs() < sliceEndMs) continue
         await clock.sleep(0)
         if (this.#stopped) return
@@ -378,7 +378,7 @@ export class Monitors {
   }
 
   /** Converts a resource again. Returns whether the result has changed. */
-  #look(id: string): boolean {
+  #refresh(id: string): boolean {
     const entry = this.#entries.get(id)
     if (entry === undefined) return true
     const { resource, derived: before } = entry

@@ -34,17 +34,7 @@ export type AlertingOptions<R = unknown> = Readonly<{
   externalLabels: Labels
 }>
 
-export const defaultAlertmanagerOptions = {
-  scheme: 'http',
-  pathPrefix: '',
-  timeoutMs: 10_000,
-  apiVersion: 'v2',
-  relabelConfigs: [],
-  alertRelabelConfigs: [],
-  sigv4: null,
-} as const
-
-/** Command-line flags of the notifier, with Prometheus' defaults. */
+/** Command-line flags of the notifier. */
 export type NotifierFlags = Readonly<{
   /** --alertmanager.notification-queue-capacity */
   queueCapacity: number
@@ -53,5 +43,3 @@ export type NotifierFlags = Readonly<{
   /** --alertmanager.drain-notification-queue-on-shutdown */
   drainOnShutdown: boolean
 }>
-
-export const defaultNotifierFlags: NotifierFlags = { queueCapacity: 10_000, batchSize: 256, drainOnShutdown: true }

@@ -45,8 +45,8 @@ function withHost(url: URL | null): URL | null {
   if (url === null || !url.hostname.endsWith(standInEnd)) return url
   const { hostname: standIn } = url
   const hostname = realHost(standIn)
-  const told = { hostname, host: url.host.replace(standIn, hostname), origin: url.origin.replace(standIn, hostname) }
-  for (const [name, value] of Object.entries(told)) Object.defineProperty(url, name, { value })
+  const overrides = { hostname, host: url.host.replace(standIn, hostname), origin: url.origin.replace(standIn, hostname) }
+  for (const [name, value] of Object.entries(overrides)) Object.defineProperty(url, name, { value })
   // href is computed, because search parameters may be added later
   Object.defineProperty(url, 'href', { get: () => ownHref(url).replace(standIn, hostname) })
   return url

@@ -8,6 +8,7 @@
 //   {"resultType":"columns","result":[{"metric":{"__name__":"up"},"column":[1,null,"NaN",…]}]}
 //
 // Numbers, times, histograms and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and util/jsonutil.
+import { unicodeEscape } from '../base/escapes.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { BucketList } from '../model/histogram-buckets.ts'
 import { JsonBytes, readyText, sampleBytesMax, writeSample } from '../model/json-bytes.ts'
@@ -59,9 +60,7 @@ function writeHtmlSafe(text: string, out: JsonBytes): void {
   }
   const inner = new JsonBytes()
   inner.string(text)
-  const escaped = new TextDecoder()
-    .decode(inner.copy())
-    .replace(/[<>&\u2028\u2029]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const escaped = new TextDecoder().decode(inner.copy()).replace(/[<>&\u2028\u2029]/g, unicodeEscape)
   const bytes = new TextEncoder().encode(escaped)
   out.raw(bytes, 0, bytes.length)
 }

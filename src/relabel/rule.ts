@@ -41,8 +41,3 @@ export const defaultRelabelRule: RelabelRule = Object.freeze({
   action: 'replace',
   nameValidation: 'utf8',
 })
-
-/** Completes a rule with defaults. */
-export function relabelRule(parts: Partial<RelabelRule>): RelabelRule {
-  return Object.freeze({ ...defaultRelabelRule, ...parts })
-}

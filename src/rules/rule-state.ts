@@ -94,8 +94,8 @@ export function statusOf(rule: Rule): RuleStatus {
     lastEvaluationMs: rule.lastEvaluationMs,
   }
   const { alerting } = rule
-  const isTold = rule.metadata !== null && rule.about.keepsSeries !== null
-  if (alerting === null) return { kind: 'recording', ...shared, ...(isTold && { metadata: rule.metadata! }) }
+  const showsMetadata = rule.metadata !== null && rule.about.keepsSeries !== null
+  if (alerting === null) return { kind: 'recording', ...shared, ...(showsMetadata && { metadata: rule.metadata! }) }
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue

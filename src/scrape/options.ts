@@ -64,40 +64,6 @@ export const defaultScrapeProtocols: readonly ScrapeProtocol[] = Object.freeze([
 ] as const)
 export const protoFirstScrapeProtocols: readonly ScrapeProtocol[] = Object.freeze(['PrometheusProto', ...defaultScrapeProtocols] as const)
 
-/** The options of a job that sets only its name, if `global` sets nothing either. */
-export const defaultScrapeOptions: Omit<ScrapeOptions, 'jobName'> = Object.freeze({
-  intervalMs: 60_000,
-  timeoutMs: 10_000,
-  metricsPath: '/metrics',
-  scheme: 'http',
-  params: Object.freeze({}),
-  enableCompression: true,
-  scrapeProtocols: defaultScrapeProtocols,
-  fallbackScrapeProtocol: '',
-  honorLabels: false,
-  honorTimestamps: true,
-  trackTimestampsStaleness: false,
-  scrapeNativeHistograms: false,
-  alwaysScrapeClassicHistograms: false,
-  convertClassicHistogramsToNhcb: false,
-  bodySizeLimit: 0,
-  sampleLimit: 0,
-  targetLimit: 0,
-  labelLimit: 0,
-  labelNameLengthLimit: 0,
-  labelValueLengthLimit: 0,
-  keepDroppedTargets: 0,
-  nativeHistogramBucketLimit: 0,
-  nativeHistogramMinBucketFactor: 0,
-  metricNameValidationScheme: 'utf8',
-  metricNameEscapingScheme: 'allow-utf-8',
-  extraScrapeMetrics: false,
-  scrapeFailureLogFile: '',
-  relabelRules: Object.freeze([]),
-  metricRelabelRules: Object.freeze([]),
-  http: Object.freeze({ followRedirects: true, enableHttp2: true }),
-})
-
 /** Feature flags and hidden flags that affect all jobs. */
 export type ScrapeFeatures = Readonly<{
   /** `created-timestamp-zero-ingestion`: adds a sample of value 0 at the start time of a counter, histogram or summary. */
@@ -122,15 +88,3 @@ export type ScrapeFeatures = Readonly<{
    */
   timestampToleranceMs: number
 }>
-
-export const defaultScrapeFeatures: ScrapeFeatures = Object.freeze({
-  createdTimestampZeroIngestion: false,
-  startTimes: false,
-  synthesizesStarts: false,
-  typeAndUnitLabels: false,
-  metadataRelabeling: false,
-  zstd: false,
-  openMetrics2: false,
-  exemplarStorage: false,
-  timestampToleranceMs: Infinity,
-})

@@ -1,5 +1,6 @@
 // Makes the labels of a stored series from those that a target exposes: merges the target's labels, relabels, validates, and checks limits.
 // Runs once for each new series.
+import { utf8Length } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
 import {
@@ -166,16 +167,6 @@ function storedBytes(labels: Labels): number {
     bytes += length + (length < 0x80 ? 1 : length < 0x4000 ? 2 : 3)
   }
   return bytes
-}
-
-function utf8Length(text: string): number {
-  let length = text.length
-  for (let i = 0; i < text.length; i++) {
-    const c = text.charCodeAt(i)
-    if (c < 0x80) continue
-    length += c < 0x800 || (c >= 0xd800 && c <= 0xdfff) ? 1 : 2
-  }
-  return length
 }
 
 /** Exposed labels win. Labels of the target are added only if they are not exposed at all. */

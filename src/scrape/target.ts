@@ -1,5 +1,6 @@
 // Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
+import { escapeQuery } from '../base/escapes.ts'
 import { compareText, labelValue, labelsFrom, labelsKey, quote, type Labels } from '../model/labels.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import type { TargetGroup } from '../model/target-group.ts'
@@ -169,12 +170,6 @@ export function targetUrl(labels: Labels, params: Readonly<Record<string, readon
   const scheme = labelValue(labels, '__scheme__')
   const rooted = path === '' || path.startsWith('/') ? path : `/${path}`
   return `${scheme === '' ? '' : `${scheme}:`}//${labelValue(labels, '__address__')}${escapePath(rooted)}${parts.length === 0 ? '' : `?${parts.join('&')}`}`
-}
-
-function escapeQuery(text: string): string {
-  return encodeURIComponent(text.toWellFormed())
-    .replace(/[!'()*]/g, percent)
-    .replaceAll('%20', '+')
 }
 
 function escapePath(text: string): string {

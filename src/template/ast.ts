@@ -1,3 +1,4 @@
+import { utf8Length } from '../base/bytes.ts'
 import { quote } from '../model/labels.ts'
 
 /** The syntax tree of a Go text/template. `from` is the UTF-16 offset of a node in the source; Go's messages count from there. */
@@ -116,21 +117,6 @@ export function lineOf(text: string, offset: number): number {
   let line = 1
   for (let at = text.indexOf('\n'); at !== -1 && at < offset; at = text.indexOf('\n', at + 1)) line++
   return line
-}
-
-/** Length in UTF-8, in bytes. */
-export function utf8Length(text: string): number {
-  let bytes = text.length
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i)
-    if (unit < 0x80) continue
-    if (unit < 0x800) bytes += 1
-    else if (unit >= 0xd800 && unit <= 0xdbff && i + 1 < text.length && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00) {
-      bytes += 2 // a surrogate pair takes four bytes
-      i++
-    } else bytes += 2
-  }
-  return bytes
 }
 
 /** Whether a body has only white space and definitions. Such a body does not replace another one with its name. */

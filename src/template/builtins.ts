@@ -1,5 +1,6 @@
+import { escapeQuery } from '../base/escapes.ts'
 import { compareText, quote } from '../model/labels.ts'
-import { escapeHtml, escapeJs, escapeQuery, textOfArguments } from './escape-text.ts'
+import { escapeHtml, escapeJs, textOfArguments } from './escape-text.ts'
 import { printValue, sprint, sprintf, sprintln } from './print.ts'
 import type { TemplateFunction } from './value.ts'
 import {

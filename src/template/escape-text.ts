@@ -30,13 +30,6 @@ export function escapeJs(text: string): string {
   })
 }
 
-/** Writes everything except letters, digits and `-_.~` as %XX, and spaces as `+`. */
-export function escapeQuery(text: string): string {
-  return encodeURIComponent(text.toWellFormed())
-    .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
-    .replaceAll('%20', '+')
-}
-
 /** Converts arguments to one text, like fmt.Sprint. A missing value is `<no value>`. */
 export function textOfArguments(args: readonly unknown[]): string {
   const only = args.length === 1 ? stringOf(args[0]) : null

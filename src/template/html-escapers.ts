@@ -1,4 +1,5 @@
 import { utf8Bytes } from '../base/bytes.ts'
+import { unicodeEscape } from '../base/escapes.ts'
 import { escapeHtml, textOfArguments } from './escape-text.ts'
 import { contextAfter, attrContent, decodeCss, textContext } from './html-context.ts'
 import { goJson } from './json.ts'
@@ -113,17 +114,16 @@ const asEntity = (char: string): string => `&#x${char.codePointAt(0)!.toString(1
 const nospaceForms = forms({ ...nospaceTable, '&': '&amp;' }, nonCharacter, asEntity)
 const nospaceFormsNoAmp = forms(nospaceTable, nonCharacter, asEntity)
 
-const asUnicode = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
 const controls = /[\x00-\x1f\u2028\u2029]/
 const jsNoBackslashTable = { '\t': '\\t', '\n': '\\n', '\f': '\\f', '\r': '\\r', '"': '\\u0022', '`': '\\u0060', '&': '\\u0026', "'": '\\u0027', '+': '\\u002b', '/': '\\/', '<': '\\u003c', '>': '\\u003e' } // prettier-ignore
 const jsTable = { ...jsNoBackslashTable, '\\': '\\\\' }
-const jsForms = forms(jsTable, controls, asUnicode)
-const jsFormsNoBackslash = forms(jsNoBackslashTable, controls, asUnicode)
-const jsTemplateForms = forms({ ...jsTable, $: '\\u0024', '{': '\\u007b', '}': '\\u007d' }, controls, asUnicode)
+const jsForms = forms(jsTable, controls, unicodeEscape)
+const jsFormsNoBackslash = forms(jsNoBackslashTable, controls, unicodeEscape)
+const jsTemplateForms = forms({ ...jsTable, $: '\\u0024', '{': '\\u007b', '}': '\\u007d' }, controls, unicodeEscape)
 const jsRegexpForms = forms(
   { '\t': '\\t', '\n': '\\n', '\f': '\\f', '\r': '\\r', '"': '\\u0022', $: '\\$', '&': '\\u0026', "'": '\\u0027', '(': '\\(', ')': '\\)', '*': '\\*', '+': '\\u002b', '-': '\\-', '.': '\\.', '/': '\\/', '<': '\\u003c', '>': '\\u003e', '?': '\\?', '[': '\\[', '\\': '\\\\', ']': '\\]', '^': '\\^', '{': '\\{', '|': '\\|', '}': '\\}' }, // prettier-ignore
   controls,
-  asUnicode,
+  unicodeEscape,
 )
 
 /** The text of an HTML fragment, without its tags. */

@@ -1,3 +1,4 @@
+import { escapeJson } from '../base/escapes.ts'
 import { formatSampleValue } from '../model/number-text.ts'
 import { printValue, sortedKeys } from './print.ts'
 import { formatTime } from './time.ts'
@@ -39,9 +40,4 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
 /** Quotes a text like Go, so that it is also safe in HTML. */
 function quoteJson(text: string): string {
   return escapeJson(JSON.stringify(text.toWellFormed()))
-}
-
-/** Escapes the characters in a result of JSON.stringify that only Go escapes. */
-export function escapeJson(json: string): string {
-  return json.replace(/[<>&\u2028\u2029]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }

@@ -1,6 +1,7 @@
+import { utf8Length } from '../base/bytes.ts'
 import { quote } from '../model/labels.ts'
 import type { Command, List, NumberConstant, Operand, Pipe, Statement, TemplateBody, TemplateSource, Variable } from './ast.ts'
-import { isEmptyBody, utf8Length } from './ast.ts'
+import { isEmptyBody } from './ast.ts'
 import type { Token } from './lex.ts'
 import { lex } from './lex.ts'
 import { readNumber, unquote } from './literals.ts'

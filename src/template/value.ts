@@ -1,6 +1,6 @@
+import { utf8Length } from '../base/bytes.ts'
 import { utc } from '../base/time-zone.ts'
 import type { TimeZone } from '../base/time-zone.ts'
-import { utf8Length } from './ast.ts'
 
 /**
  * The values in templates, which stand for values of Go:

@@ -9,8 +9,8 @@ const asides: readonly string[] = ['joined', 'waiting', 'deduplicated']
 
 /** Joins equal decisions for the same receiver into one line, with their number. The newest comes first. */
 export function condensed(decisions: readonly DecisionResponse[]): readonly DecisionResponse[] {
-  const told = decisions.filter(({ decision }) => !asides.includes(decision))
-  const groups = Map.groupBy(told.length > 0 ? told : decisions, ({ receiver, decision, why }) =>
+  const relevant = decisions.filter(({ decision }) => !asides.includes(decision))
+  const groups = Map.groupBy(relevant.length > 0 ? relevant : decisions, ({ receiver, decision, why }) =>
     // Notifications may each have their own reason, while there are only a few reasons for not notifying
     JSON.stringify([receiver, decision, decision === 'sent' ? '' : why]),
   )

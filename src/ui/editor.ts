@@ -28,7 +28,7 @@ const colors = HighlightStyle.define([
   { tag: tags.invalid, textDecoration: 'underline wavy var(--bad)' },
 ])
 
-const look = EditorView.theme({
+const editorTheme = EditorView.theme({
   '&': { background: 'var(--raised)', color: 'var(--ink)', border: '1px solid var(--edge)', borderRadius: '5px', maxHeight: '18rem' },
   '&.cm-focused': { outline: '2px solid var(--main)', outlineOffset: '1px' },
   '.cm-scroller': { fontFamily: "ui-monospace, 'DejaVu Sans Mono', monospace", fontSize: '13px', lineHeight: '1.4' },
@@ -78,7 +78,7 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
         syntaxHighlighting(colors),
         promqlSupport(promql),
         placeholder(hint),
-        look,
+        editorTheme,
         EditorView.lineWrapping,
         EditorView.domEventHandlers({ beforeinput: replaceSelected }),
         EditorView.contentAttributes.of({ 'aria-label': label }),

@@ -27,9 +27,9 @@ export function metricsOf(names: readonly string[], metadata: Metadata): Metric[
   return [...found.values()]
 }
 
-function typeOf(name: string, told: string | undefined, hasBuckets: boolean): MetricType {
+function typeOf(name: string, declared: string | undefined, hasBuckets: boolean): MetricType {
   if (hasBuckets) return 'histogram'
-  if (told === 'counter' || told === 'gauge' || told === 'histogram' || told === 'summary') return told
+  if (declared === 'counter' || declared === 'gauge' || declared === 'histogram' || declared === 'summary') return declared
   return /_(total|count|sum|bucket)$/.test(name) ? 'counter' : 'unknown'
 }
 

@@ -19,14 +19,14 @@ export function chooseTheme(theme: Theme): void {
   applyTheme(theme)
 }
 
-/** Calls `told` whenever the colours have changed. Returns a function that unsubscribes. */
-export function onThemeChange(told: () => void): () => void {
+/** Calls `listener` whenever the colours have changed. Returns a function that unsubscribes. */
+export function onThemeChange(listener: () => void): () => void {
   const system = matchMedia('(prefers-color-scheme: dark)')
-  system.addEventListener('change', told)
-  changed.addEventListener('change', told)
+  system.addEventListener('change', listener)
+  changed.addEventListener('change', listener)
   return () => {
-    system.removeEventListener('change', told)
-    changed.removeEventListener('change', told)
+    system.removeEventListener('change', listener)
+    changed.removeEventListener('change', listener)
   }
 }
 

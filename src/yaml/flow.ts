@@ -1,5 +1,6 @@
 // Prints a tree on one line, so that parsing the text gives the same values.
 // Scalars keep their spelling: only a schema knows whether `yes` or `1.10` is text.
+import { unicodeEscape } from '../base/escapes.ts'
 import { resolveScalar } from './scalar.ts'
 import type { YamlNode } from './tree.ts'
 
@@ -13,8 +14,5 @@ export function printFlow(node: YamlNode): string {
 
 /** JSON that is also valid YAML, which refuses some control characters and takes others for line ends. */
 export function printJson(value: unknown): string {
-  return JSON.stringify(value).replace(
-    /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  return JSON.stringify(value).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, unicodeEscape)
 }

@@ -9,7 +9,7 @@ import { nextTurn } from '../../src/ports/node/turn.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import type { Disk } from '../../src/ports/disk.ts'
-import { simulatedLog } from '../../cluster/simulated/log.ts'
+import { simulatedLog } from '../support/hive/simulated-log.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { logConformance } from './log.ts'
 

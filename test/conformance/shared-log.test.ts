@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { AppendOutcome, LogRecord } from '../../cluster/ports.ts'
 import { simulatedNats, type SimulatedNats } from '../../cluster/simulated/nats.ts'
-import { disturb } from '../../cluster/simulated/troubles.ts'
+import { disturb } from '../support/hive/bus-faults.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { simulatedClock } from '../../src/ports/simulated/clock.ts'

@@ -1,5 +1,6 @@
 // Parses `search_expr` of /api/v1/search/*: words joined by AND, OR and NOT, with parentheses and quotes.
 // Source: prometheus util/searchexpr.
+import { utf8Length } from '../../base/bytes.ts'
 import { badRequest } from '../edge/form.ts'
 import { quote } from '../../model/labels.ts'
 import { termScorer, type Scorer, type SearchTerms } from './search-score.ts'
@@ -41,7 +42,7 @@ class SearchParser {
   #token: Token
 
   constructor(text: string) {
-    const bytes = bytesOf(text)
+    const bytes = utf8Length(text)
     if (bytes > bytesMax) throw badRequest(`length ${bytes} exceeds maximum of ${bytesMax} bytes`)
     this.#text = text
     this.#token = this.#next()
@@ -142,17 +143,13 @@ class SearchParser {
   }
 
   #problem(what: string, at = this.#token.at): Error {
-    return badRequest(`${what} at position ${bytesOf(this.#text.slice(0, at))}`)
+    return badRequest(`${what} at position ${utf8Length(this.#text.slice(0, at))}`)
   }
 }
 
 function described({ kind, text }: Token): string {
   if (kind === 'end') return 'end of expression'
   return kind === 'term' ? `term ${quote(text)}` : kind
-}
-
-function bytesOf(text: string): number {
-  return new TextEncoder().encode(text).length
 }
 
 /** The sum of scores for each number of words that contribute to it; -1 if the expression can't be satisfied with this number of words. */

@@ -1,9 +1,9 @@
 // Prints answers in the formats simple, extended and json. Source: alertmanager cli/format.
+import { escapeJson } from '../../base/escapes.ts'
 import { fixedZone } from '../../base/time-zone.ts'
 import { printMatcher, printMatchers } from '../../alerting/matching/matchers.ts'
 import type { Matcher as LabelMatcher } from '../../model/matcher.ts'
 import { parseMoment } from '../../model/moment.ts'
-import { escapeJson } from '../../template/json.ts'
 import { formatTime } from '../../template/time.ts'
 import type { ListedAlert, Matcher, Silence, Status } from './client.ts'
 import { layOutColumns } from './columns.ts'

@@ -7,6 +7,7 @@ import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown, type InputOptions, type OutputChunk, type OutputOptions, type PluginContext } from 'rolldown'
 import { appendAll } from '../../base/append-all.ts'
+import { unicodeEscape } from '../../base/escapes.ts'
 import { encodePlaces } from '../../ports/node/source-places.ts'
 import { compile } from './compile.ts'
 import { buildUi } from './ui.ts'
@@ -145,14 +146,13 @@ function finish(path: string, map: OutputChunk['map']): void {
       const place = source === undefined ? -1 : source * 0x10000 + sourceLine!
       if (place === last || source === undefined) continue
       last = place
-      places.push([line + 1, column + 1 + before * (escapeOf('\u00e9').length - 1), source, sourceLine! + 1])
+      places.push([line + 1, column + 1 + before * (unicodeEscape('\u00e9').length - 1), source, sourceLine! + 1])
     }
   })
-  writeFileSync(path, lines.map((text) => text.replace(notAscii, escapeOf)).join('\n'))
+  writeFileSync(path, lines.map((text) => text.replace(notAscii, unicodeEscape)).join('\n'))
   writeFileSync(`${path}.places`, encodePlaces(paths, places))
   rmSync(`${path}.map`)
 }
 
 // Strings, templates, regular expressions and names may all have such escapes
 const notAscii = /[^\0-\x7f]/g
-const escapeOf = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`

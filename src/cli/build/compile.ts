@@ -45,9 +45,9 @@ export async function compile(target: string): Promise<void> {
 
     /** Sends an alert, which notifies only this process. */
     const page = async (): Promise<void> => {
-      let isTold = false
+      let isNotified = false
       const receiver = createServer((_, response) => {
-        isTold = true
+        isNotified = true
         response.end()
       }).listen(0, '127.0.0.1')
       await new Promise((resolve) => receiver.once('listening', resolve))
@@ -59,7 +59,7 @@ export async function compile(target: string): Promise<void> {
       const ended = exitOf(alertmanager)
       const alert = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[{"labels": {"alertname": "Built"}}]' }
       await until(alertmanager, async () => (await fetch(`http://${address}/api/v2/alerts`, alert)).ok)
-      await until(alertmanager, async () => isTold)
+      await until(alertmanager, async () => isNotified)
       alertmanager.kill()
       await ended
       receiver.close()

@@ -23,15 +23,15 @@ export function jobDashboard(job: string, names: readonly string[], types: Metri
     const isHistogram = all.has(`${family}_bucket`)
     const isSummary = !isHistogram && all.has(`${family}_sum`) && all.has(`${family}_count`)
     const shown = family !== name && (isHistogram || isSummary) ? family : name
-    const told = types.get(shown) ?? types.get(shown.replace(/_total$/, ''))
+    const metadata = types.get(shown) ?? types.get(shown.replace(/_total$/, ''))
     const kind = isHistogram
       ? 'histogram'
       : isSummary
         ? 'summary'
-        : (told?.type ?? '') === 'counter' || shown.endsWith('_total')
+        : (metadata?.type ?? '') === 'counter' || shown.endsWith('_total')
           ? 'counter'
           : 'gauge'
-    if (!/_(created|info)$/.test(shown)) metrics.set(shown, { name: shown, kind, help: told?.help ?? '' })
+    if (!/_(created|info)$/.test(shown)) metrics.set(shown, { name: shown, kind, help: metadata?.help ?? '' })
   }
   const sorted = [...metrics.values()].sort(
     (a, b) => Number(usual.test(a.name)) - Number(usual.test(b.name)) || a.name.localeCompare(b.name),

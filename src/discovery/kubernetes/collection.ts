@@ -279,13 +279,13 @@ function keyOf({ metadata = {} }: RawObject): string {
 
 /** The server's message, such as `pods is forbidden: …`, or the beginning of another answer. */
 function refusal(status: number, text: string): PromhiveError {
-  let told: RawStatus = {}
+  let parsed: RawStatus = {}
   try {
-    told = JSON.parse(text) as RawStatus
+    parsed = JSON.parse(text) as RawStatus
   } catch {
     // the answer may be HTML of a proxy
   }
-  const why = told.message ?? text.slice(0, 200).trim()
+  const why = parsed.message ?? text.slice(0, 200).trim()
   return new PromhiveError('DISCOVERY', `server answered ${status}${why === '' ? '' : `: ${why}`}`, { status })
 }
 

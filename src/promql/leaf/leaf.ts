@@ -4,14 +4,14 @@
 //            → rows of a vector | partial aggregate
 import type { SampleColumns } from '../../model/samples.ts'
 import { SampleColumns as Columns, type SeriesSource } from '../../model/samples.ts'
-import { newestSamples } from '../../kernels/window.ts'
+import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { histogramSize, withCounterReset, usesCustomBuckets } from '../../model/histogram-arithmetic.ts'
 import { counterReset } from '../../model/histogram.ts'
 import { metricName, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { isStaleAt } from '../../model/staleness.ts'
-import { firstAtOrBeyond, firstBeyond, interpolated } from '../../kernels/counter.ts'
+import { firstAtOrBeyond, interpolated } from '../../kernels/counter.ts'
 import { Accumulator, Grouping, type AccumulatedOp, type PartialAggregate } from '../aggregation.ts'
 import { Annotations, type Annotation } from '../annotations.ts'
 import type { PromqlFeatures, Span } from '../ast.ts'
@@ -304,10 +304,10 @@ class LeafRows {
     for (let k = 0; k < grid.steps; k++) {
       this.#budget.tick(16)
       const t = this.#first + k * this.#step
-      const a = firstBeyond(times, 0, length, t - lookbackMs)
-      const b = firstBeyond(times, a, length, t + lookbackMs)
-      const ha = series === null ? 0 : firstBeyond(series.times, 0, series.length, t - lookbackMs)
-      const hb = series === null ? 0 : firstBeyond(series.times, ha, series.length, t + lookbackMs)
+      const a = firstAfter(times, 0, length, t - lookbackMs)
+      const b = firstAfter(times, a, length, t + lookbackMs)
+      const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, t - lookbackMs)
+      const hb = series === null ? 0 : firstAfter(series.times, ha, series.length, t + lookbackMs)
       if (a === b && ha === hb) continue
       if (a < b && ha < hb) {
         this.#annotations.mixedFloatsHistograms(noting.name, span)
@@ -407,10 +407,10 @@ function* rawSteps(
     const series = columns.histograms === null ? null : splitHistograms(columns)
     const count = removeStale(columns)
     const { times, values } = columns
-    const a = firstBeyond(times, 0, count, startMs - reach)
-    const b = firstBeyond(times, a, count, work.smoothed ? firstMs + reach : firstMs)
-    const ha = series === null ? 0 : firstBeyond(series.times, 0, series.length, startMs - reach)
-    const hb = series === null ? 0 : firstBeyond(series.times, ha, series.length, work.smoothed ? firstMs + reach : firstMs)
+    const a = firstAfter(times, 0, count, startMs - reach)
+    const b = firstAfter(times, a, count, work.smoothed ? firstMs + reach : firstMs)
+    const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, startMs - reach)
+    const hb = series === null ? 0 : firstAfter(series.times, ha, series.length, work.smoothed ? firstMs + reach : firstMs)
     if (ha < hb && reach > 0) throw executionError(`${work.anchored ? 'anchored' : 'smoothed'} modifier is not supported with histograms`)
     const raw: RawSeries =
       reach > 0 && a < b
@@ -452,7 +452,7 @@ function extended(
     histograms: [],
   }
   let last = b - 1
-  let first = Math.max(a, firstBeyond(times, a, last, startMs) - 1)
+  let first = Math.max(a, firstAfter(times, a, last, startMs) - 1)
   if (smoothed) last = firstAtOrBeyond(times, a, last, endMs)
   if (times[last]! <= startMs) return none
   const left =

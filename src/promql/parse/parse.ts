@@ -1,6 +1,7 @@
 // The PromQL parser: returns a syntax tree, or problems with their positions. It never throws, whatever the text.
 
 import { appendAll } from '../../base/append-all.ts'
+import { utf8Length } from '../../base/bytes.ts'
 import { limits } from '../../base/limits.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import type { DurationExpr, Expr, Problem, PromqlFeatures } from '../ast.ts'
@@ -137,8 +138,4 @@ export function printPosition(text: string, offset: number): string {
   const lineStart = before.lastIndexOf('\n') + 1
   const line = before.split('\n').length
   return `${line}:${utf8Length(before.slice(lineStart)) + 1}`
-}
-
-function utf8Length(text: string): number {
-  return new TextEncoder().encode(text).length
 }

@@ -206,11 +206,11 @@ class PlanBuilder {
 
   #lookback(expr: VectorSelector, grid: Grid, mode: LookbackMode): Node {
     const { lookbackMs } = this.#options
-    const look = this.#lookOf(expr, grid)
+    const selectorTimes = this.#selectorTimesOf(expr, grid)
     return this.#leafNode('vector', [], {
-      ...this.#leafBase(expr, grid, look),
-      startMs: look.firstMs - lookbackMs + 1,
-      endMs: look.lastMs + (mode === 'smoothed' ? lookbackMs : 0),
+      ...this.#leafBase(expr, grid, selectorTimes),
+      startMs: selectorTimes.firstMs - lookbackMs + 1,
+      endMs: selectorTimes.lastMs + (mode === 'smoothed' ? lookbackMs : 0),
       work: { kind: 'lookback', mode },
     })
   }
@@ -218,22 +218,22 @@ class PlanBuilder {
   #raw(expr: MatrixSelector, grid: Grid): Node {
     const { selector } = expr
     const rangeMs = this.#durationMs(expr.range, false)
-    const look = this.#lookOf(selector, grid)
+    const selectorTimes = this.#selectorTimesOf(selector, grid)
     const reach = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
     return this.#leafNode('matrix', [], {
-      ...this.#leafBase(selector, grid, look),
-      startMs: look.firstMs - rangeMs - reach + 1,
-      endMs: look.lastMs + (selector.smoothed ? reach : 0),
+      ...this.#leafBase(selector, grid, selectorTimes),
+      startMs: selectorTimes.firstMs - rangeMs - reach + 1,
+      endMs: selectorTimes.lastMs + (selector.smoothed ? reach : 0),
       work: { kind: 'raw', rangeMs, anchored: selector.anchored, smoothed: selector.smoothed },
     })
   }
 
-  #leafBase(expr: VectorSelector, grid: Grid, look: Look): Omit<Leaf, 'startMs' | 'endMs' | 'work'> {
+  #leafBase(expr: VectorSelector, grid: Grid, selectorTimes: SelectorTimes): Omit<Leaf, 'startMs' | 'endMs' | 'work'> {
     return {
       matchers: expr.matchers,
       grid,
-      shiftMs: look.shiftMs,
-      fixedMs: look.fixedMs,
+      shiftMs: selectorTimes.shiftMs,
+      fixedMs: selectorTimes.fixedMs,
       lookbackMs: this.#options.lookbackMs,
       wantsVector: false,
       aggregates: [],
@@ -246,12 +246,12 @@ class PlanBuilder {
     }
   }
 
-  #lookOf(expr: VectorSelector, grid: Grid): Look {
+  #selectorTimesOf(expr: VectorSelector, grid: Grid): SelectorTimes {
     const offset = expr.offset === null ? 0 : this.#durationMs(expr.offset, true)
-    return this.#look(expr.at, offset, grid)
+    return this.#selectorTimes(expr.at, offset, grid)
   }
 
-  #look(at: AtModifier | null, offset: number, grid: Grid): Look {
+  #selectorTimes(at: AtModifier | null, offset: number, grid: Grid): SelectorTimes {
     if (at !== null) {
       const fixed = this.#atTime(at) - offset
       return { shiftMs: 0, fixedMs: fixed, firstMs: fixed, lastMs: fixed }
@@ -375,46 +375,55 @@ class PlanBuilder {
   #selectorCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: MatrixSelector, params: readonly Node[], grid: Grid): Node {
     const rangeMs = this.#durationMs(range.range, false)
     const { selector } = range
-    const look = this.#lookOf(selector, grid)
+    const selectorTimes = this.#selectorTimesOf(selector, grid)
     const back = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
     return this.#leafNode('vector', params, {
-      ...this.#leafBase(selector, grid, look),
-      startMs: look.firstMs - rangeMs - back + 1,
-      endMs: look.lastMs + (selector.smoothed ? back : 0),
+      ...this.#leafBase(selector, grid, selectorTimes),
+      startMs: selectorTimes.firstMs - rangeMs - back + 1,
+      endMs: selectorTimes.lastMs + (selector.smoothed ? back : 0),
       work: { kind: 'range', call: { ...call, rangeMs, params: [] } },
     })
   }
 
   #subqueryCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: Subquery, params: readonly Node[], grid: Grid): Node {
-    const { of, rangeMs, look, offsetMs } = this.#subquery(range, grid)
-    const stepMs = look.fixedMs === null ? grid.stepMs : 0
+    const { of, rangeMs, selectorTimes, offsetMs } = this.#subquery(range, grid)
+    const stepMs = selectorTimes.fixedMs === null ? grid.stepMs : 0
     const spans = { list: [call.span] }
     return this.#node(
       grid,
       'vector',
-      { kind: 'subqueryCall', call: { ...call, rangeMs, params: [] }, params, of, firstEndMs: look.firstMs, stepMs, offsetMs, spans },
-      JSON.stringify([call.func, rangeMs, of.id, params.map((param) => param.id), look.firstMs, stepMs]),
+      {
+        kind: 'subqueryCall',
+        call: { ...call, rangeMs, params: [] },
+        params,
+        of,
+        firstEndMs: selectorTimes.firstMs,
+        stepMs,
+        offsetMs,
+        spans,
+      },
+      JSON.stringify([call.func, rangeMs, of.id, params.map((param) => param.id), selectorTimes.firstMs, stepMs]),
     )
   }
 
-  #subquery(expr: Subquery, grid: Grid): { of: Node; rangeMs: number; look: Look; offsetMs: number } {
+  #subquery(expr: Subquery, grid: Grid): { of: Node; rangeMs: number; selectorTimes: SelectorTimes; offsetMs: number } {
     const rangeMs = this.#durationMs(expr.range, false)
     const offsetMs = expr.offset === null ? 0 : this.#durationMs(expr.offset, true)
     const written = expr.step === null ? 0 : this.#durationMs(expr.step, false)
     const { defaultSubqueryStepMs } = this.#options
     const fallback = typeof defaultSubqueryStepMs === 'number' ? defaultSubqueryStepMs : defaultSubqueryStepMs(rangeMs)
     const stepMs = written > 0 ? written : Math.max(1, fallback)
-    const look = this.#look(expr.at, offsetMs, grid)
+    const selectorTimes = this.#selectorTimes(expr.at, offsetMs, grid)
     // Steps are multiples of the step. The first one is the first multiple in the left-open range
-    const low = look.firstMs - rangeMs
+    const low = selectorTimes.firstMs - rangeMs
     let startMs = stepMs * Math.trunc(low / stepMs) + 0
     if (startMs <= low) startMs += stepMs
-    const inner = gridOf(startMs, grid.steps === 0 ? startMs - 1 : look.lastMs, stepMs)
+    const inner = gridOf(startMs, grid.steps === 0 ? startMs - 1 : selectorTimes.lastMs, stepMs)
     this.#subqueries++ // inside of subqueries, counter resets must be found among all samples
     const invariant = inner.steps > 1 && this.#invariance.of(expr.expr).invariant
     const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.build(expr.expr, inner)
     this.#subqueries--
-    return { of, rangeMs, look, offsetMs }
+    return { of, rangeMs, selectorTimes, offsetMs }
   }
 
   #subqueryResult(expr: Subquery, grid: Grid): Node {
@@ -436,12 +445,12 @@ class PlanBuilder {
       appendAll(all, names)
     }
     const { fixed, ms } = sharedReference(expr, this.#timesOfQuery) ?? { fixed: false, ms: 0 }
-    const look = fixed ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms } : this.#look(null, ms, grid)
+    const selectorTimes = fixed ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms } : this.#selectorTimes(null, ms, grid)
     return this.#leafNode('vector', [], {
       matchers: all,
       grid,
-      shiftMs: look.shiftMs,
-      fixedMs: look.fixedMs,
+      shiftMs: selectorTimes.shiftMs,
+      fixedMs: selectorTimes.fixedMs,
       lookbackMs: this.#options.lookbackMs,
       wantsVector: false,
       aggregates: [],
@@ -451,8 +460,8 @@ class PlanBuilder {
       selectors: 0, // not counted as a selector of the query
       sampledMax: 0,
       span,
-      startMs: look.firstMs - this.#options.lookbackMs + 1,
-      endMs: look.lastMs,
+      startMs: selectorTimes.firstMs - this.#options.lookbackMs + 1,
+      endMs: selectorTimes.lastMs,
       work: { kind: 'lookback', mode: 'info' },
     })
   }
@@ -540,7 +549,7 @@ class PlanBuilder {
   }
 }
 
-type Look = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>
+type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>
 
 /** Equal for leaves that do the same work, wherever they are in the query. */
 function leafKey({ matchers, grid, startMs, endMs, shiftMs, fixedMs, lookbackMs, statsOnly, work }: Leaf, params: readonly Node[]): string {

@@ -207,7 +207,7 @@ export class AlertmanagerServer {
     const file = this.#settings.flags['config.file']
     try {
       if (this.#open === null) throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
-      this.#configs?.look()
+      this.#configs?.refresh()
       const config = this.#load()
       this.#open.alertmanager.apply(config)
       await this.#applied(config)

@@ -59,7 +59,7 @@ export function dashboards({
       readAfterMs,
       () =>
         void library().then(
-          (known) => known.look(),
+          (known) => known.refresh(),
           () => {},
         ),
     )

@@ -74,50 +74,50 @@ function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData 
  */
 export function shownValue(
   value: Cell,
-  look: FieldData,
+  display: FieldData,
   range: Range,
   index: number,
   theme: Theme,
   ratio = 4.5,
   kind: Field['kind'] = 'number',
 ): ShownValue {
-  const mapping = mappingFor(value, look.mappings ?? [])
-  const color = visible(mapping?.color || colorFor(value, look, range, index, theme), theme, ratio)
+  const mapping = mappingFor(value, display.mappings ?? [])
+  const color = visible(mapping?.color || colorFor(value, display, range, index, theme), theme, ratio)
   if (mapping !== undefined && mapping.text !== '') return { text: mapping.text, color }
-  if (value === null) return { text: look.noValue ?? 'no data', color }
-  if (kind === 'time') return { text: withUnit(value as number, look.unit ?? 'dateTimeAsIso'), color }
-  return { text: typeof value === 'number' ? withUnit(value, look.unit, look.decimals) : value, color }
+  if (value === null) return { text: display.noValue ?? 'no data', color }
+  if (kind === 'time') return { text: withUnit(value as number, display.unit ?? 'dateTimeAsIso'), color }
+  return { text: typeof value === 'number' ? withUnit(value, display.unit, display.decimals) : value, color }
 }
 
-export function colorFor(value: Cell, look: FieldData, range: Range, index: number, theme: Theme): string {
-  const { colorMode = 'thresholds', color = '' } = look
+export function colorFor(value: Cell, display: FieldData, range: Range, index: number, theme: Theme): string {
+  const { colorMode = 'thresholds', color = '' } = display
   if (colorMode === 'fixed' || colorMode === 'shades') return color || 'green'
   if (colorMode.startsWith('palette')) return colorOf(index)
   if (typeof value !== 'number' || Number.isNaN(value)) return ''
   if (colorMode.startsWith('continuous')) return continuous(colorMode, (value - range.min) / (range.max - range.min || 1), theme)
-  return thresholdColor(value, look.thresholds, range)
+  return thresholdColor(value, display.thresholds, range)
 }
 
 /** The range of a panel. If the file does not define it, it follows from the values. */
-export function rangeOf(look: FieldData, fields: readonly Field[]): Range {
-  if (look.min !== undefined && look.max !== undefined) return { min: look.min, max: look.max }
+export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
+  if (display.min !== undefined && display.max !== undefined) return { min: display.min, max: display.max }
   let [min, max] = [Infinity, -Infinity]
   for (const { kind, values } of fields) {
     if (kind !== 'number') continue
     for (const value of values) if (typeof value === 'number') [min, max] = [Math.min(min, value), Math.max(max, value)]
   }
-  return { min: look.min ?? (min === Infinity ? 0 : min), max: look.max ?? (max === -Infinity ? 100 : max) }
+  return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }
 
 /** A field with its name and settings, for all kinds of panels. */
-export type Item = Readonly<{ field: Field; frame: Frame; look: FieldData; name: string; index: number }>
+export type Item = Readonly<{ field: Field; frame: Frame; display: FieldData; name: string; index: number }>
 
 export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly Item[] {
   let index = 0
   return frames.flatMap((frame) =>
     frame.fields.flatMap((field): readonly Item[] => {
-      const look = lookOf(panel, field, frame)
-      return [{ field, frame, look, name: look.displayName ?? nameOf(field, frame), index: field.kind === 'number' ? index++ : 0 }]
+      const display = lookOf(panel, field, frame)
+      return [{ field, frame, display, name: display.displayName ?? nameOf(field, frame), index: field.kind === 'number' ? index++ : 0 }]
     }),
   )
 }
@@ -130,7 +130,7 @@ const singlesMax = 25
 export function singlesOf(panel: PanelData, frames: readonly Frame[]): Readonly<{ singles: readonly Single[]; count: number }> {
   const { calcs = [], showsRows = false, fields = '', limit } = panel.options
   const wanted = (item: Item): boolean =>
-    item.look.isHidden !== true &&
+    item.display.isHidden !== true &&
     (fields === '' || fields === '/.*/' ? item.field.kind === 'number' || fields !== '' : fields === item.name || tests(fields, item.name))
   const items = itemsOf(panel, frames).filter((item) => wanted(item) && (item.field.kind !== 'time' || fields !== ''))
   const all = items.flatMap((item): readonly Single[] => {

@@ -1,12 +1,12 @@
 // Detects which panels are visible or close to it. All panels share one observer.
 import { useEffect, useRef, useState } from 'preact/hooks'
 
-const told = new WeakMap<Element, (isInView: boolean) => void>()
+const listeners = new WeakMap<Element, (isInView: boolean) => void>()
 let observer: IntersectionObserver | null = null
 
 function observe(): IntersectionObserver {
   observer ??= new IntersectionObserver((entries) => {
-    for (const { target, isIntersecting } of entries) told.get(target)?.(isIntersecting)
+    for (const { target, isIntersecting } of entries) listeners.get(target)?.(isIntersecting)
   }, { rootMargin: '250px 0px' }) // prettier-ignore
   return observer
 }
@@ -17,7 +17,7 @@ export function useInView() {
   useEffect(() => {
     const element = place.current
     if (element === null) return
-    told.set(element, setInView)
+    listeners.set(element, setInView)
     observe().observe(element)
     return () => observe().unobserve(element)
   }, [])

@@ -19,7 +19,7 @@ import { Before } from './parts/alert-before.tsx'
 import { useUnit } from '../use-unit.ts'
 import { valueText } from '../values.ts'
 import { SilenceDialog } from './parts/silence-dialog.tsx'
-import { Told } from './parts/alert-told.tsx'
+import { AlertNotifications } from './parts/alert-notifications.tsx'
 import { ScrapeError, Where } from './parts/alert-where.tsx'
 import { useBegins, useLastActive } from './parts/alert-since.ts'
 import { Occurrences } from './parts/alert-occurrences.tsx'
@@ -77,7 +77,7 @@ export default function AlertPage() {
       {rule !== undefined && <AlertDashboards expr={rule.query} labels={alert?.labels ?? labels} sinceMs={since} />}
       {alert !== undefined && <Where labels={alert.labels} siblings={all.flatMap(({ alerts }) => alerts ?? [])} />}
       <div class="columns">
-        <Told labels={labels} isFiring={alert?.state === 'firing'} />
+        <AlertNotifications labels={labels} isFiring={alert?.state === 'firing'} />
         {alert !== undefined && <Before sinceMs={since} labels={labels} />}
       </div>
       <Occurrences labels={labels} isFiring={alert?.state === 'firing'} />

@@ -132,7 +132,7 @@ function Moves({ status, copies: replicas }: { status: ClusterStatus; copies: re
 function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
   const nodes = status.nodes.filter(({ state }) => state !== 'left')
   return (
-    <Facts columns={['#Shard', ...nodes.map(({ name }) => name)]} look="shards">
+    <Facts columns={['#Shard', ...nodes.map(({ name }) => name)]} variant="shards">
       {status.shards.map(({ ready, copying }, shard) => (
         <tr key={shard}>
           <th class="number">{shard}</th>

@@ -19,7 +19,7 @@ import { agoText, commonLabels, durationText, shortened, storyLink, webLink, typ
 import { History } from './parts/notification-history.tsx'
 import { WhereTo } from './parts/notification-routes.tsx'
 
-type Look = Readonly<{ group: string; receiver: string; labels: LabelSet; nextLookAt: string }>
+type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; nextLookAt: string }>
 
 const views = [
   ['now', 'Now'],
@@ -59,8 +59,8 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
     { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
     10_000,
   )
-  const looks = useApi<readonly Look[]>(alertmanagerPath('api/promhive/groups'), {}, 10_000).answer?.data ?? []
-  const nextOf = new Map(looks.map((look) => [keyOf(look.receiver, look.labels), look]))
+  const flushes = useApi<readonly NextFlush[]>(alertmanagerPath('api/promhive/groups'), {}, 10_000).answer?.data ?? []
+  const nextOf = new Map(flushes.map((flush) => [keyOf(flush.receiver, flush.labels), flush]))
   const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), deliveries, 10_000).answer?.data
   const lost = useMemo(() => lostMessages(history), [history])
   // set only in links to Alertmanager's own pages
@@ -125,7 +125,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
           key={keyOf(group.receiver.name, group.labels)}
           group={group}
           alerts={some}
-          look={nextOf.get(keyOf(group.receiver.name, group.labels))}
+          flush={nextOf.get(keyOf(group.receiver.name, group.labels))}
           lost={lost}
           known={known}
           isOpenFirst={shown.length <= 20}
@@ -147,7 +147,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
 type GroupProps = Readonly<{
   group: SentGroup
   alerts: readonly SentAlert[]
-  look: Look | undefined
+  flush: NextFlush | undefined
   lost: ReadonlyMap<string, DecisionResponse>
   known: Known
   isOpenFirst: boolean
@@ -156,7 +156,7 @@ type GroupProps = Readonly<{
 }>
 
 /** The content is only rendered when the group is open, because it may have thousands of alerts. */
-function Group({ group, alerts: some, look, lost, known, isOpenFirst, told }: GroupProps) {
+function Group({ group, alerts: some, flush, lost, known, isOpenFirst, told }: GroupProps) {
   const [isOpen, setOpen] = useState(isOpenFirst)
   const unreached = lost.get(some.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
   return (
@@ -166,7 +166,7 @@ function Group({ group, alerts: some, look, lost, known, isOpenFirst, told }: Gr
         <span>
           {some.length} {some.length === 1 ? 'alert' : 'alerts'} → <b class="name">{group.receiver.name}</b>
         </span>
-        {look !== undefined && <span class="push quiet">next look {untilText(look.nextLookAt)}</span>}
+        {flush !== undefined && <span class="push quiet">next look {untilText(flush.nextLookAt)}</span>}
       </summary>
       {unreached !== undefined && unreached.receiver?.startsWith(`${group.receiver.name}/`) === true && (
         <p class="line">
@@ -174,10 +174,10 @@ function Group({ group, alerts: some, look, lost, known, isOpenFirst, told }: Gr
         </p>
       )}
       {isOpen && <AlertsOfGroup group={group} alerts={some} known={known} />}
-      {isOpen && look !== undefined && told !== null && (
-        <OrderButton name="Look now" path={alertmanagerPath('api/promhive/groups/flush')} parameters={{ group: look.group }} done={told} />
+      {isOpen && flush !== undefined && told !== null && (
+        <OrderButton name="Look now" path={alertmanagerPath('api/promhive/groups/flush')} parameters={{ group: flush.group }} done={told} />
       )}
-      {isOpen && look !== undefined && <Why group={look.group} receiver={group.receiver.name} known={known} />}
+      {isOpen && flush !== undefined && <Why group={flush.group} receiver={group.receiver.name} known={known} />}
     </details>
   )
 }

@@ -137,7 +137,7 @@ function PoolTargets({ pool, search, state }: { pool: string; search: string; st
           <State of={labels === null ? 'off' : 'good'}>{labels === null ? 'dropped' : 'kept'}</State>
           <code class="name">{discoveredLabels['__address__']}</code>
           {labels !== null && <Labels labels={labels} />}
-          {labels === null && <Labels labels={told(discoveredLabels)} />}
+          {labels === null && <Labels labels={informativeLabels(discoveredLabels)} />}
           <Why pool={pool} labels={discoveredLabels} isDropped={labels === null} />
         </div>
       ))}
@@ -150,7 +150,7 @@ function PoolTargets({ pool, search, state }: { pool: string; search: string; st
 const textOf = (labels: LabelSet): string => Object.entries(labels).map((pair) => pair.join('=')).join(' ') // prettier-ignore
 
 /** Removes labels that every target has. */
-const told = (labels: LabelSet): LabelSet =>
+const informativeLabels = (labels: LabelSet): LabelSet =>
   Object.fromEntries(Object.entries(labels).filter(([name]) => !/^__(?!meta_|param_)|^job$/.test(name)))
 
 /** Loads the reasons when the user opens it. */

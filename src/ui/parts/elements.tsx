@@ -165,10 +165,18 @@ export function matches(filter: string, text: string): boolean {
 }
 
 /** A table of facts. @param columns titles; those of numbers begin with `#` */
-export function Facts({ columns, children, look = 'wide' }: { columns: readonly string[]; children: ComponentChildren; look?: string }) {
+export function Facts({
+  columns,
+  children,
+  variant = 'wide',
+}: {
+  columns: readonly string[]
+  children: ComponentChildren
+  variant?: string
+}) {
   return (
     <div class="scrolled">
-      <table class={`facts ${look}`}>
+      <table class={`facts ${variant}`}>
         <thead>
           <tr>
             {columns.map((title) => (

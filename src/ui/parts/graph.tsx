@@ -5,7 +5,7 @@ import { valueText } from '../values.ts'
 import { timesOf, type Columns } from '../columns.ts'
 import { Button, CommonLabels } from './elements.tsx'
 import { fewRows, LongTable } from './long-table.tsx'
-import { colorOf, Plot, type Look } from './plot.tsx'
+import { colorOf, Plot, type LineStyle } from './plot.tsx'
 
 export type Line = Readonly<{
   metric: LabelSet
@@ -45,7 +45,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
     () => lines.map(({ metric, column, letter, agoMs }, index) => ({ metric, letter, agoMs, index, ...figuresOf(column) })), // prettier-ignore
     [lines, data],
   )
-  const looks = useMemo(() => looksOf(lines), [lines])
+  const lineStyles = useMemo(() => lineStylesOf(lines), [lines])
   const rows = useMemo(
     () => (order === '' ? named : named.toSorted((a, b) => (b[order] || -Infinity) - (a[order] || -Infinity))),
     [named, order],
@@ -74,7 +74,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
         isStacked={isStacked}
         lowest={lowest}
         zoom={zoom}
-        looks={looks}
+        lineStyles={lineStyles}
         unit={unit}
         names={names}
         pointed={setAt}
@@ -98,7 +98,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
                 onMouseEnter={() => setHovered(index)}
                 onMouseLeave={() => setHovered(null)}
               >
-                <i style={{ background: colorOf(looks[index]?.color ?? index) }} class={agoMs > 0 ? 'dashed' : ''} />{' '}
+                <i style={{ background: colorOf(lineStyles[index]?.color ?? index) }} class={agoMs > 0 ? 'dashed' : ''} />{' '}
                 {letter !== '' && <b>{letter} </b>}
                 {seriesText(metric, hidden, first)}
                 {agoMs > 0 && <span class="quiet"> {durationText(agoMs)} ago</span>}
@@ -122,7 +122,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
 }
 
 /** Lines for comparison have the colour of the line with the same labels. */
-function looksOf(lines: readonly Line[]): Look[] {
+function lineStylesOf(lines: readonly Line[]): LineStyle[] {
   if (lines.every(({ agoMs }) => agoMs === 0)) return lines.map((_, color) => ({ color, isDashed: false }))
   const nameOf = ({ letter, metric }: Line): string => letter + seriesText(metric)
   const colors = new Map(lines.flatMap((line, i) => (line.agoMs === 0 ? [[nameOf(line), i] as const] : [])))

@@ -13,7 +13,7 @@ export { colorOf }
 export type Shade = Readonly<{ fromMs: number; toMs: number; kind: 'bad' | 'waiting' }>
 
 /** @param color for a line of another time, the color of the line with the same labels. */
-export type Look = Readonly<{ color: number; isDashed: boolean }>
+export type LineStyle = Readonly<{ color: number; isDashed: boolean }>
 
 export type PlotProps = Readonly<{
   /** A column of times in seconds, then one of values for each line. */
@@ -29,7 +29,7 @@ export type PlotProps = Readonly<{
   threshold?: number | null
   shades?: readonly Shade[]
   zoom?: (startMs: number, endMs: number) => void
-  looks?: readonly Look[]
+  lineStyles?: readonly LineStyle[]
   /**
    * Called with the index of the time under the pointer; null if there is none. If it is given, the arrow keys also move through the times.
    */
@@ -56,7 +56,7 @@ export function Plot({
   threshold = null,
   shades,
   zoom,
-  looks,
+  lineStyles,
   pointed,
   named = null,
   pointedText = '',
@@ -96,7 +96,7 @@ export function Plot({
           y: { range: (_plot, min, max) => rangeOf(min, max, threshold, isStacked, lowest) },
         },
         axes: axesOf(() => latest.current.unit),
-        series: seriesOf(data, looks, isStacked, only),
+        series: seriesOf(data, lineStyles, isStacked, only),
         hooks: {
           drawClear: [(self) => drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') })],
           draw: [(self) => threshold !== null && drawThreshold(self, threshold, latest.current.unit, colorNamed('bad'))],
@@ -180,13 +180,13 @@ function axesOf(unit: () => string): uPlot.Axis[] {
   ]
 }
 
-function seriesOf(data: Columns, looks: PlotProps['looks'], isStacked: boolean, only: number | null): uPlot.Series[] {
+function seriesOf(data: Columns, lineStyles: PlotProps['lineStyles'], isStacked: boolean, only: number | null): uPlot.Series[] {
   return [
     {},
     ...data.slice(1).map((_, i) => ({
-      stroke: colorOf(looks?.[i]?.color ?? i),
+      stroke: colorOf(lineStyles?.[i]?.color ?? i),
       width: lineWidth,
-      ...(looks?.[i]?.isDashed === true && { dash: [5, 4] }),
+      ...(lineStyles?.[i]?.isDashed === true && { dash: [5, 4] }),
       ...(isStacked && { fill: `${colorOf(i)}55` }),
       spanGaps: false,
       show: only === null || only === i,

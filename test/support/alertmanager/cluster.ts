@@ -1,7 +1,6 @@
 // Alertmanagers that gossip, in virtual time: the production code over simulated sockets, disks and clocks, with a Prometheus that sends
 // them alerts and one telephone that they all ring.
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
-import { defaultGossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer, type GossipPeer } from '../../../cluster/gossip/peer.ts'
 import { NotificationMetrics } from '../../../src/alerting/notifying/notification-metrics.ts'
 import type { Notification, Receiver } from '../../../src/alerting/notification.ts'
@@ -19,6 +18,7 @@ import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { simulatedWire, type SimulatedWire } from '../../../src/ports/simulated/sockets.ts'
 import { Alertmanager } from '../../../src/server/alertmanager/alertmanager.ts'
+import { defaultGossipOptions } from '../default-options.ts'
 import { testRuntime } from '../runtime.ts'
 import { openNotifications, openSilences } from './shared-state.ts'
 

@@ -1,6 +1,6 @@
 // Alertmanager peers with their stores on a simulated network, each with a wall clock and a disk of its own.
 import { openPeer, type GossipPeer } from '../../../cluster/gossip/peer.ts'
-import { defaultGossipOptions, type GossipOptions } from '../../../cluster/gossip/options.ts'
+import { type GossipOptions } from '../../../cluster/gossip/options.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -10,6 +10,7 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { simulatedWire, type SimulatedWire } from '../../../src/ports/simulated/sockets.ts'
+import { defaultGossipOptions } from '../default-options.ts'
 import { openNotifications, openSilences } from './shared-state.ts'
 
 export const gossipPort = 9094

@@ -13,7 +13,7 @@ import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulate
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import { defaultRuleFlags, type RuleGroup } from '../../../src/rules/options.ts'
 import { groupPhaseMs } from '../../../src/rules/slots.ts'
-import { defaultScrapeFeatures, defaultScrapeOptions } from '../../../src/scrape/options.ts'
+import { defaultScrapeFeatures, defaultScrapeOptions } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
 import { RecordingAppender, vectorOf } from '../../support/rules.ts'
 import { testRuntime } from '../../support/runtime.ts'

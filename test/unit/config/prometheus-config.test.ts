@@ -2,8 +2,9 @@ import { inspect } from 'node:util'
 import { expect, it } from 'vitest'
 import { loadConfig, parseConfig } from '../../../src/config/prometheus-config.ts'
 import type { LoadResult, PrometheusConfig } from '../../../src/config/prometheus-config.ts'
-import { defaultScrapeOptions, protoFirstScrapeProtocols } from '../../../src/scrape/options.ts'
+import { protoFirstScrapeProtocols } from '../../../src/scrape/options.ts'
 import { memoryFiles } from '../../support/config-files.ts'
+import { defaultScrapeOptions } from '../../support/default-options.ts'
 
 function good(result: LoadResult): PrometheusConfig {
   expect(result.problems).toEqual([])

@@ -4,7 +4,6 @@ import { AlertQueue } from '../../../src/notifier/alert-queue.ts'
 import type { OutgoingAlert } from '../../../src/notifier/alert.ts'
 import { alertmanagerTargets, alertsPath } from '../../../src/notifier/alertmanager-targets.ts'
 import type { AlertingOptions, AlertmanagerOptions, NotifierFlags } from '../../../src/notifier/options.ts'
-import { defaultAlertmanagerOptions, defaultNotifierFlags } from '../../../src/notifier/options.ts'
 import { alertTimeText, encodeAlerts } from '../../../src/notifier/payload.ts'
 import { Secret } from '../../../src/base/secret.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -19,7 +18,7 @@ import type { ServedRequest, SimulatedNetwork } from '../../../src/ports/simulat
 import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import type { RelabelRule } from '../../../src/relabel/rule.ts'
-import { relabelRule } from '../../../src/relabel/rule.ts'
+import { relabelRule, defaultNotifierFlags, defaultAlertmanagerOptions } from '../../support/default-options.ts'
 import { testRuntime } from '../../support/runtime.ts'
 
 // The notifier over a virtual network and clock.

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
 import { compileMetadataRelabel, compileRelabel } from '../../../src/relabel/relabel.ts'
-import { relabelRule } from '../../../src/relabel/rule.ts'
 import type { RelabelRule } from '../../../src/relabel/rule.ts'
+import { relabelRule } from '../../support/default-options.ts'
 
 type Row = [name: string, before: Record<string, string>, rules: Partial<RelabelRule>[], after: Record<string, string> | null]
 

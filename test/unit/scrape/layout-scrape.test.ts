@@ -2,16 +2,15 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
-import { relabelRule } from '../../../src/relabel/rule.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { ScrapeBuffers } from '../../../src/scrape/buffers.ts'
 import { labelsIdentity, lineIdentity } from '../../../src/scrape/identity.ts'
 import { KeyedScrape } from '../../../src/scrape/keyed-scrape.ts'
 import { LayoutScrape } from '../../../src/scrape/layout-scrape.ts'
-import { defaultScrapeOptions } from '../../../src/scrape/options.ts'
 import { SampleLabels } from '../../../src/scrape/sample-labels.ts'
 import type { ScrapeCounts, SeriesCache } from '../../../src/scrape/series-cache.ts'
 import { plainReading } from '../../../protocols/exposition/entries.ts'
+import { defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
 
 const relabeling = compileRelabel([relabelRule({ sourceLabels: ['__name__'], regex: 'dropped_.*', action: 'drop' })])

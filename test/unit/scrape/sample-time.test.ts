@@ -6,10 +6,10 @@ import { BodyMemory } from '../../../src/ports/body-buffer.ts'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
-import { defaultScrapeFeatures, defaultScrapeOptions } from '../../../src/scrape/options.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
 import { jobSupplies, TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { failureLogs } from '../../../src/server/prometheus/failure-log.ts'
+import { defaultScrapeFeatures, defaultScrapeOptions } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
 
 const slotMs = 1_000_000

@@ -4,12 +4,11 @@ import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { BodyMemory } from '../../../src/ports/body-buffer.ts'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
-import { relabelRule } from '../../../src/relabel/rule.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
-import { defaultScrapeFeatures, defaultScrapeOptions } from '../../../src/scrape/options.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
 import { jobSupplies, TargetScrape } from '../../../src/scrape/target-scrape.ts'
+import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
 
 /** Every look at the clock takes as long as a slice. */

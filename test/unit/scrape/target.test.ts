@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
-import { relabelRule, type RelabelRule } from '../../../src/relabel/rule.ts'
+import { type RelabelRule } from '../../../src/relabel/rule.ts'
 import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import { defaultScrapeOptions, type ScrapeOptions } from '../../../src/scrape/options.ts'
+import { type ScrapeOptions } from '../../../src/scrape/options.ts'
 import { SampleLabels } from '../../../src/scrape/sample-labels.ts'
 import { fnv1a64, offsetSeed, populateTarget, slotOffset } from '../../../src/scrape/target.ts'
+import { defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
 
 function populate(
   own: Record<string, string>,

@@ -1,6 +1,6 @@
 // Pushover. Source: alertmanager notify/pushover.
+import { escapeQuery } from '../../../base/escapes.ts'
 import { bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
-import { escapeQuery } from '../../../template/escape-text.ts'
 import { post, secretOf, truncate } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'

@@ -1,11 +1,11 @@
 // Amazon SNS: a signed call of Publish. Source: alertmanager notify/sns, AWS' query protocol.
 import { messageOf } from '../../../base/errors.ts'
+import { escapeQuery } from '../../../base/escapes.ts'
 import { always, bool, field, map, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { sigv4Config, toSigV4Options } from '../../../schema/sigv4.ts'
 import { AwsAccount } from '../../../cloud/aws.ts'
 import { Api } from '../../../cloud/api.ts'
 import { defaultTlsOptions, type HttpClientOptions } from '../../../model/http-options.ts'
-import { escapeQuery } from '../../../template/escape-text.ts'
 import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'

@@ -1,5 +1,6 @@
 // `check service-discovery`: prints the targets that the sections of a scrape job find, before and after relabelling.
 // Source: prometheus cmd/promtool/sd.go.
+import { escapeJson } from '../../../base/escapes.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { MetricsRegistry } from '../../../base/metrics.ts'
@@ -55,7 +56,8 @@ export async function checkServiceDiscovery(
     return fail([`Could not create new discoverer: ${messageOf(thrown)}`])
   }
   const groups = await discover(mechanisms, options.timeoutMs, ports)
-  io.print(printJson(groups.flatMap((found) => results(job.options, found))))
+  const targets = groups.flatMap((found) => results(job.options, found))
+  io.print(escapeJson(JSON.stringify(targets, null, 2)))
   return exitCodes.success
 }
 
@@ -102,18 +104,6 @@ function results(options: ScrapeOptions, groups: readonly TargetGroup[]): Result
     }
     return [...distinct.values()]
   })
-}
-
-/** Formats JSON like Go, so that outputs can be compared. */
-function printJson(value: readonly Result[]): string {
-  const escapes: Readonly<Record<string, string>> = {
-    '<': '\\u003c',
-    '>': '\\u003e',
-    '&': '\\u0026',
-    '\u2028': '\\u2028',
-    '\u2029': '\\u2029',
-  }
-  return JSON.stringify(value, null, 2).replace(/[<>&\u2028\u2029]/g, (char) => escapes[char]!)
 }
 
 /** Prints each problem on a line. */

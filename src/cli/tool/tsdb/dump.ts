@@ -1,5 +1,5 @@
 // `tsdb dump` and `tsdb dump-openmetrics`. Source: prometheus cmd/promtool/tsdb.go.
-import { escapeJson } from '../../../template/json.ts'
+import { escapeJson } from '../../../base/escapes.ts'
 import { printHistogram } from '../../../model/histogram-text.ts'
 import { labelsToObject, metricName, metricNameLabel, printLabels, quote, type Labels } from '../../../model/labels.ts'
 import { formatFloatG } from '../../../model/number-text.ts'

@@ -72,7 +72,7 @@ export class SharedConnection {
     session.on('goaway', () => (this.#leaving = true))
     session.on('error', (error: Error) => this.#end(error))
     session.on('close', () => this.#end(new Error('EOF')))
-    this.#watch = setInterval(() => this.#look(), 5_000).unref()
+    this.#watch = setInterval(() => this.#checkIdle(), 5_000).unref()
   }
 
   get usable(): boolean {
@@ -126,7 +126,7 @@ export class SharedConnection {
     this.#heardMs = performance.now()
   }
 
-  #look(): void {
+  #checkIdle(): void {
     this.#listen()
     const now = performance.now()
     if (this.#streams.size === 0 && now - this.#idleSinceMs >= idleMsMax) this.close()

@@ -18,8 +18,8 @@ function Bars({ bars, count }: { bars: readonly Bar[]; count: number }) {
   return (
     <div class="bars" tabIndex={0} role="group" aria-label="Values">
       {bars.map(({ name, value, item }, i) => {
-        const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.look }, [])
-        const { text, color } = shownValue(value, item.look, { min, max }, item.index, colors.theme)
+        const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.display }, [])
+        const { text, color } = shownValue(value, item.display, { min, max }, item.index, colors.theme)
         const share = typeof value === 'number' ? Math.max(0, Math.min(1, (value - min) / (max - min || 1))) : 0
         return (
           <div key={i} class="bar-of">
@@ -53,7 +53,7 @@ export function ColumnsPanel({ panel, answer }: PanelProps) {
   }
   const bars = byFrame.flatMap((items) => {
     const names = items.find(({ name }) => name === panel.options.xField) ?? items.find(({ field }) => field.kind === 'string')
-    const numbers = items.filter(({ field, look }) => field.kind === 'number' && look.isHidden !== true)
+    const numbers = items.filter(({ field, display }) => field.kind === 'number' && display.isHidden !== true)
     return (names?.field.values ?? []).flatMap((name, i) =>
       numbers.map((item) => ({
         name: numbers.length > 1 ? `${name ?? ''} ${item.name}` : String(name),
@@ -78,8 +78,8 @@ export function HistogramPanel({ answer }: PanelProps) {
   const width = (max - min) / spans || 1
   const counts = new Array<number>(max === min ? 1 : spans).fill(0)
   for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / width))]!++
-  const { unit, decimals } = first.look
-  const item = { ...first, look: { colorMode: 'palette-classic' }, index: 0 }
+  const { unit, decimals } = first.display
+  const item = { ...first, display: { colorMode: 'palette-classic' }, index: 0 }
   const bars = counts.map((count, i) => ({
     name: `${withUnit(min + i * width, unit, decimals)} – ${withUnit(min + (i + 1) * width, unit, decimals)}`,
     value: count,

@@ -13,19 +13,20 @@ export default function GaugePanel({ panel, answer }: PanelProps) {
   return (
     <div class="stats gauges">
       {singles.map(({ name, value, item }, i) => {
-        const look = item.look.max === undefined && item.look.unit === 'percentunit' ? { max: 1, min: 0, ...item.look } : item.look
+        const display =
+          item.display.max === undefined && item.display.unit === 'percentunit' ? { max: 1, min: 0, ...item.display } : item.display
         const all = rangeOf(
-          { min: 0, ...look, ...(look.max === undefined && { max: Math.max(100, typeof value === 'number' ? value : 0) }) },
+          { min: 0, ...display, ...(display.max === undefined && { max: Math.max(100, typeof value === 'number' ? value : 0) }) },
           [],
         )
-        const { text, color } = shownValue(value, look, all, item.index, colors.theme)
+        const { text, color } = shownValue(value, display, all, item.index, colors.theme)
         const share = typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
         return (
           <div key={i} class="gauge" style={{ '--length': String(Math.max(4, text.length)) }}>
             <svg viewBox="-50 -50 100 80" aria-hidden="true">
               <path d={arc(0, 1, 40)} fill="none" stroke={colors.rule} stroke-width="12" />
               <path d={arc(0, share, 40)} fill="none" stroke={visible(color, colors.theme, 3) || colors.main} stroke-width="12" />
-              {rim(look, all).map(({ from, to, color: own }, at) => (
+              {rim(display, all).map(({ from, to, color: own }, at) => (
                 <path key={at} d={arc(from, to, 48.5)} fill="none" stroke={visible(own, colors.theme, 3) || colors.rule} stroke-width="2" />
               ))}
             </svg>

@@ -130,7 +130,7 @@ function Pointed({
       {rows.slice(0, pointedMax).map(({ line, i, value }) => (
         <span key={i} class={i === pointed.near ? 'near' : ''}>
           <i style={{ background: line.color }} /> <span class="text">{line.item.name.slice(0, 200)}</span>{' '}
-          <b>{withUnit(value, line.item.look.unit, line.item.look.decimals)}</b>
+          <b>{withUnit(value, line.item.display.unit, line.item.display.decimals)}</b>
         </span>
       ))}
       {rows.length > pointedMax && <span class="quiet">{rows.length - pointedMax} more</span>}
@@ -154,19 +154,19 @@ function optionsOf(
     font: '11px system-ui, sans-serif',
   }
   const names = [...scales.keys()]
-  const sized = [...scales].map(([name, look], i): uPlot.Axis => {
-    const isRight = look.axis === 'right' || (i > 0 && look.axis !== 'left')
+  const sized = [...scales].map(([name, display], i): uPlot.Axis => {
+    const isRight = display.axis === 'right' || (i > 0 && display.axis !== 'left')
     return {
       ...axis,
       scale: name,
       side: isRight ? 1 : 3,
-      show: look.axis !== 'hidden',
+      show: display.axis !== 'hidden',
       ...(i > 0 && { grid: { show: false } }),
-      ...(look.axisLabel !== undefined && { label: look.axisLabel, labelSize: 18, labelFont: '11px system-ui, sans-serif' }),
+      ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: '11px system-ui, sans-serif' }),
       size: (_self, texts) => 20 + 6.6 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
       // For binary units, the ticks are powers of two
-      ...(isBinary(look.unit) && { incrs: powersOfTwo }),
-      values: (_self, ticks) => axisTexts(ticks, look),
+      ...(isBinary(display.unit) && { incrs: powersOfTwo }),
+      values: (_self, ticks) => axisTexts(ticks, display),
     }
   })
   return {
@@ -190,15 +190,15 @@ function optionsOf(
       x: { min: shown.startMs / 1000, max: shown.endMs / 1000 },
       ...Object.fromEntries(
         names.map((name) => {
-          const look = scales.get(name)!
+          const display = scales.get(name)!
           const own = lines.filter(({ scale }) => scale === name)
-          const hasGround = own.some(({ item }) => (item.look.fillOpacity ?? 0) > 0 || item.look.drawStyle === 'bars')
-          const log = look.logBase ?? 0
+          const hasGround = own.some(({ item }) => (item.display.fillOpacity ?? 0) > 0 || item.display.drawStyle === 'bars')
+          const log = display.logBase ?? 0
           return [
             name,
             log > 0
               ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
-              : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(look, hasGround, min, max) },
+              : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(display, hasGround, min, max) },
           ]
         }),
       ),
@@ -213,7 +213,7 @@ function optionsOf(
       ...sized,
     ],
     bands: lines.flatMap(({ below, color, item }, i) =>
-      below < 0 ? [] : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.look.fillOpacity) }],
+      below < 0 ? [] : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.display.fillOpacity) }],
     ),
     series: [{}, ...lines.map((line) => seriesOf(line, times.length, lines.length))],
     hooks: {
@@ -225,7 +225,7 @@ function optionsOf(
 
 const filled = (color: string, opacity = 0): string => `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55).toString(16).padStart(2, '0')}` // prettier-ignore
 
-function seriesOf({ item: { look }, color, scale }: Line, points: number, lines: number): uPlot.Series {
+function seriesOf({ item: { display }, color, scale }: Line, points: number, lines: number): uPlot.Series {
   const {
     drawStyle = 'line',
     lineWidth = 1,
@@ -234,7 +234,7 @@ function seriesOf({ item: { look }, color, scale }: Line, points: number, lines:
     isStepped = false,
     points: wanted = 'auto',
     spansGaps = false,
-  } = look
+  } = display
   const isPoints = drawStyle === 'points'
   return {
     scale,
@@ -266,9 +266,9 @@ function isSparse(column: ArrayLike<number | null | undefined>): boolean {
 }
 
 function drawThresholds(plot: uPlot, lines: readonly Line[], colors: PageColors): void {
-  const line = lines.find(({ item }) => (item.look.thresholdsStyle ?? 'off') !== 'off')
+  const line = lines.find(({ item }) => (item.display.thresholdsStyle ?? 'off') !== 'off')
   if (line === undefined) return
-  const { thresholds } = line.item.look
+  const { thresholds } = line.item.display
   const { ctx, bbox } = plot
   ctx.save()
   ctx.lineWidth = devicePixelRatio

@@ -24,7 +24,7 @@ function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>): Heat {
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const number = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
   const seconds = times.map((ms) => ms / 1000)
-  const unit = panel.options.yUnit ?? items[0]?.look.unit
+  const unit = panel.options.yUnit ?? items[0]?.display.unit
   if (panel.options.countsItself !== true) {
     const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.name]))
     const rows = fields.map(({ field }, i) => ({

@@ -20,7 +20,7 @@ export function Legend({ lines, options, only, choose }: LegendProps) {
   const [entries, setEntries] = useState(entriesStep)
   const { isShown = true, calcs = [], mode = 'list' } = options ?? {}
   if (!isShown) return null
-  const all = lines.map((line, index) => ({ line, index })).filter(({ line }) => line.item.look.isOutOfLegend !== true)
+  const all = lines.map((line, index) => ({ line, index })).filter(({ line }) => line.item.display.isOutOfLegend !== true)
   const figures = calcs.slice(0, 4)
   return (
     <div
@@ -45,11 +45,11 @@ export function Legend({ lines, options, only, choose }: LegendProps) {
           title={line.item.name.slice(0, 1000)}
           onClick={() => choose(index)}
         >
-          <i style={{ background: line.color }} class={line.item.look.isDashed === true ? 'dashed' : ''} />
+          <i style={{ background: line.color }} class={line.item.display.isDashed === true ? 'dashed' : ''} />
           <span class="text">{line.item.name.slice(0, 300)}</span>
           {figures.map((calc) => {
             const value = reduced(line.item.field.values, calc)
-            return <b key={calc}>{typeof value === 'number' ? withUnit(value, line.item.look.unit, line.item.look.decimals) : '–'}</b>
+            return <b key={calc}>{typeof value === 'number' ? withUnit(value, line.item.display.unit, line.item.display.decimals) : '–'}</b>
           })}
         </Button>
       ))}

@@ -34,32 +34,32 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const totals = new Map<string, Float64Array>()
   const shown = fields.flatMap(({ field }, at) => {
     const item = numbers.get(field)
-    return item === undefined || item.look.isHidden === true ? [] : [{ item, values: columns[at]! }]
+    return item === undefined || item.display.isHidden === true ? [] : [{ item, values: columns[at]! }]
   })
   /** Negative values are stacked downwards, separately from positive ones. */
-  const groupOf = ({ look }: Item, values: readonly (Cell | undefined)[]): string => {
-    const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (look.isNegative === true)
-    return [scaleOf(look), look.stackGroup ?? 'A', look.drawStyle === 'bars', isBelow].join(' ')
+  const groupOf = ({ display }: Item, values: readonly (Cell | undefined)[]): string => {
+    const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
+    return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
   }
   for (const { item, values } of shown) {
-    if (item.look.stacking !== 'percent') continue
+    if (item.display.stacking !== 'percent') continue
     const sums = totals.get(groupOf(item, values)) ?? new Float64Array(times.length)
     totals.set(groupOf(item, values), sums)
     for (const [i, value] of values.entries()) if (typeof value === 'number') sums[i]! += value
   }
   for (const { item, values } of shown) {
-    const { look } = item
-    const scale = scaleOf(look)
-    if (!scales.has(scale)) scales.set(scale, look.stacking === 'percent' ? { ...look, unit: 'percent', min: 0, max: 100 } : look)
-    const sign = look.isNegative === true ? -1 : 1
-    const total = look.stacking === 'percent' ? totals.get(groupOf(item, values)) : undefined
+    const { display } = item
+    const scale = scaleOf(display)
+    if (!scales.has(scale)) scales.set(scale, display.stacking === 'percent' ? { ...display, unit: 'percent', min: 0, max: 100 } : display)
+    const sign = display.isNegative === true ? -1 : 1
+    const total = display.stacking === 'percent' ? totals.get(groupOf(item, values)) : undefined
     let column = values.map((value, i) => {
       if (typeof value !== 'number' || !Number.isFinite(value)) return value === undefined ? undefined : null
-      if ((look.logBase ?? 0) > 0 && value <= 0) return null
+      if ((display.logBase ?? 0) > 0 && value <= 0) return null
       return (sign * value) / (total === undefined ? 1 : total[i]! / 100 || 1)
     })
     let below = -1
-    if (look.stacking === 'normal' || look.stacking === 'percent') {
+    if (display.stacking === 'normal' || display.stacking === 'percent') {
       const stack = stacks.get(groupOf(item, values)) ?? { sums: new Float64Array(times.length), last: -1 }
       stacks.set(groupOf(item, values), stack)
       below = stack.last
@@ -67,13 +67,13 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
       // At a gap in this line, the next one is stacked on the lines below
       column = column.map((value, i) => (typeof value === 'number' ? (stack.sums[i]! += value) : value))
     }
-    const range = look.colorMode?.startsWith('continuous') === true ? rangeOf(look, [item.field]) : { min: 0, max: 100 }
+    const range = display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [item.field]) : { min: 0, max: 100 }
     const mode =
-      look.colorMode === undefined || (look.colorMode === 'thresholds' && look.thresholds === undefined)
+      display.colorMode === undefined || (display.colorMode === 'thresholds' && display.thresholds === undefined)
         ? 'palette-classic'
-        : look.colorMode
+        : display.colorMode
     const color = visible(
-      colorFor(reduced(item.field.values, 'lastNotNull'), { ...look, colorMode: mode }, range, item.index, theme),
+      colorFor(reduced(item.field.values, 'lastNotNull'), { ...display, colorMode: mode }, range, item.index, theme),
       theme,
       3,
     )
@@ -83,18 +83,18 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
 }
 
 /** The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits of the file. */
-export function axisRange(look: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
+export function axisRange(display: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
   const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
   let [low, high] =
     finite.length === 0
       ? [0, 1]
       : [Math.min(smallest(finite), smallest(hasGround ? [0] : [])), Math.max(largest(finite), largest(hasGround ? [0] : []))]
-  if (look.axisMin !== undefined) low = Math.min(low, look.axisMin)
-  if (look.axisMax !== undefined) high = Math.max(high, look.axisMax)
+  if (display.axisMin !== undefined) low = Math.min(low, display.axisMin)
+  if (display.axisMax !== undefined) high = Math.max(high, display.axisMax)
   if (low === high) [low, high] = low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
   const room = (high - low) * 0.06
-  low = look.min ?? (low >= 0 && low - room < 0 ? 0 : low - (low === 0 ? 0 : room))
-  high = look.max ?? high + (high === 0 ? 0 : room)
+  low = display.min ?? (low >= 0 && low - room < 0 ? 0 : low - (low === 0 ? 0 : room))
+  high = display.max ?? high + (high === 0 ? 0 : room)
   return low < high ? [low, high] : [low, low + 1]
 }
 

@@ -9,8 +9,8 @@ export default function PiePanel({ panel, answer }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
   const slices = singles.flatMap(({ name, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
-    const look = { colorMode: 'palette-classic', ...item.look }
-    const { text, color } = shownValue(value, look, { min: 0, max: 100 }, i, colors.theme, 3)
+    const display = { colorMode: 'palette-classic', ...item.display }
+    const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 3)
     return [{ name, value, text, color: visible(color, colors.theme, 3) || colors.main }]
   })
   const total = slices.reduce((sum, { value }) => sum + value, 0)

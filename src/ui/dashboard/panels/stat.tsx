@@ -24,8 +24,8 @@ function Stat({ single, panel, isAlone, colors }: { single: Single; panel: Panel
   const isFilled = colorMode.startsWith('background')
   const { text, color } = shownValue(
     value,
-    item.look,
-    rangeOf(item.look, [item.field]),
+    item.display,
+    rangeOf(item.display, [item.field]),
     item.index,
     colors.theme,
     isFilled ? 1 : 4.5,

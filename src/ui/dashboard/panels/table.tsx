@@ -31,7 +31,10 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
   const tables = useMemo(() => asTables(answer.frames), [answer])
   const [chosen, choose] = useState(0)
   const table = tables[Math.min(chosen, tables.length - 1)]
-  const items = useMemo(() => (table === undefined ? [] : itemsOf(panel, [table]).filter(({ look }) => look.isHidden !== true)), [table])
+  const items = useMemo(
+    () => (table === undefined ? [] : itemsOf(panel, [table]).filter(({ display }) => display.isHidden !== true)),
+    [table],
+  )
   const { sortBy, footer, hidesHeader = false } = panel.options
   const [sort, setSort] = useState(sortBy ?? { name: '', isDescending: false })
   const [rows, setRows] = useState(rowsStep)
@@ -44,9 +47,17 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
     () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),
     [by, sort, count],
   )
-  const ranges = useMemo(() => new Map(items.map((item) => [item, rangeOf(item.look, [item.field])])), [items])
+  const ranges = useMemo(() => new Map(items.map((item) => [item, rangeOf(item.display, [item.field])])), [items])
   const cellOf = (item: Item, value: Cell) =>
-    shownValue(value, { ...item.look, noValue: item.look.noValue ?? '' }, ranges.get(item)!, item.index, colors.theme, 4.5, item.field.kind)
+    shownValue(
+      value,
+      { ...item.display, noValue: item.display.noValue ?? '' },
+      ranges.get(item)!,
+      item.index,
+      colors.theme,
+      4.5,
+      item.field.kind,
+    )
   const rowOf = (at: number, item: Item): Row => ({
     value: String(item.field.values[at] ?? ''),
     cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
@@ -86,7 +97,7 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
                 {items.map((item, i) => {
                   const value = item.field.values[at] ?? null
                   const { text, color } = cellOf(item, value)
-                  const { cell = 'auto', links = [] } = item.look
+                  const { cell = 'auto', links = [] } = item.display
                   const isFilled = cell.startsWith('color-background') && color !== ''
                   const link = links[0] === undefined ? null : followed(links[0], scope, time, rowOf(at, item))
                   const style = isFilled
@@ -154,8 +165,12 @@ function TableChoice({ tables, chosen, choose }: { tables: readonly Frame[]; cho
   )
 }
 
-const classOf = ({ field, look }: Item): string =>
-  look.align === 'right' || look.align === 'center' || look.align === 'left' ? look.align : field.kind === 'number' ? 'right' : ''
+const classOf = ({ field, display }: Item): string =>
+  display.align === 'right' || display.align === 'center' || display.align === 'left'
+    ? display.align
+    : field.kind === 'number'
+      ? 'right'
+      : ''
 
 const Gauge = ({ share, color }: { share: number; color: string }) => (
   <span class="track">

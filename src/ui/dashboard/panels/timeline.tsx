@@ -11,7 +11,7 @@ type Span = { text: string; color: string; fromMs: number; toMs: number }
 
 export default function TimelinePanel({ panel, answer, shown }: PanelProps) {
   const colors = usePageColors()
-  const rows = answer.items.filter(({ field, look }) => field.kind !== 'time' && look.isHidden !== true)
+  const rows = answer.items.filter(({ field, display }) => field.kind !== 'time' && display.isHidden !== true)
   const lengthMs = shown.endMs - shown.startMs || 1
   const share = (ms: number): number => Math.max(0, Math.min(100, ((ms - shown.startMs) / lengthMs) * 100))
   const ticks = [0, 0.25, 0.5, 0.75, 1].map((part) => shown.startMs + part * lengthMs)
@@ -52,15 +52,15 @@ export default function TimelinePanel({ panel, answer, shown }: PanelProps) {
 }
 
 function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
-  const { field, frame, look, index } = item
+  const { field, frame, display, index } = item
   const times = frame.fields.find(({ kind }) => kind === 'time')?.values ?? []
   const stepMs = Number(times[1] ?? 0) - Number(times[0] ?? 0)
-  const range = rangeOf(look, [field])
+  const range = rangeOf(display, [field])
   const spans: Span[] = []
   for (const [i, value] of field.values.entries()) {
     if (value === null) continue
     const ms = Number(times[i])
-    const { text, color } = shownValue(value, look, range, index, theme, 1)
+    const { text, color } = shownValue(value, display, range, index, theme, 1)
     const last = spans.at(-1)
     if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2) last.toMs = ms + stepMs
     else spans.push({ text, color, fromMs: ms, toMs: ms + (stepMs || 1) })

@@ -25,7 +25,7 @@ it('overrides choose by name, pattern, query, type and value, and the last one c
     override('byValue', [], { isHidden: true }, { reducer: 'max', op: 'gte', value: 100 }),
   ]
   const items = itemsOf(panel({ overrides }), [frame('web-1', [1]), frame('db', [2], 'B'), frame('big', [100])])
-  expect(items.filter(({ field }) => field.kind === 'number').map(({ name, look }) => [name, look])).toEqual([
+  expect(items.filter(({ field }) => field.kind === 'number').map(({ name, display }) => [name, display])).toEqual([
     ['web-1', { unit: 's', decimals: 2 }],
     ['Database', { unit: 'ms', displayName: 'Database' }],
     ['big', { unit: 's', isHidden: true }],
@@ -42,8 +42,8 @@ it.each([
   ['a mapped range', 7, { mappings: [mapping({ kind: 'range', from: 5, to: 9, text: 'some' })] }, { text: 'some' }],
   ['nothing, mapped', null, { mappings: [mapping({ kind: 'special', match: 'null+nan', text: 'none' })] }, { text: 'none' }],
   ['nothing', null, { noValue: '–' }, { text: '–' }],
-])('%s', (_, value, look, expected) => {
-  expect(shownValue(value, look, { min: 0, max: 30 }, 0, 'light', 1)).toMatchObject(expected)
+])('%s', (_, value, display, expected) => {
+  expect(shownValue(value, display, { min: 0, max: 30 }, 0, 'light', 1)).toMatchObject(expected)
 })
 
 it('every colour can be read in both themes', () => {

@@ -13,7 +13,7 @@ import { Button, Problem, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../where-alertmanagers-are.ts'
 
-export function Told({ labels, isFiring }: { labels: LabelSet; isFiring: boolean }) {
+export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isFiring: boolean }) {
   const filter = Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex: false, isEqual: true }))
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)

@@ -1,0 +1,14 @@
+// Escapes of JSON and URLs, as Go writes them.
+
+/** One UTF-16 code unit as `\uXXXX`. */
+export const unicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+
+/** Escapes what Go's encoder escapes in addition to `JSON.stringify`, so that the JSON is safe inside HTML. */
+export const escapeJson = (json: string): string => json.replace(/[<>&\u2028\u2029]/g, unicodeEscape)
+
+/** Like Go's `url.QueryEscape`. */
+export function escapeQuery(text: string): string {
+  return encodeURIComponent(text.toWellFormed())
+    .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+    .replaceAll('%20', '+')
+}
