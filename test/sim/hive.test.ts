@@ -2,11 +2,9 @@
 // `promhive sim` runs them too.
 // RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand, and it looks for every planted mistake.
 import { expect, it } from 'vitest'
-import { laterKinds } from '../../src/server/simulation/faults.ts'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes.ts'
-import { absencesPlan, planOf, planOfLength } from '../../src/server/simulation/plan.ts'
-import { found } from '../support/hive/found-faults.ts'
+import { planOf, planOfLength } from '../../src/server/simulation/plan.ts'
 
 const isLong = process.env['LONG'] === '1'
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 4))
@@ -37,25 +35,6 @@ it('selects and sums thousands of series and native histograms, also after resta
   const { broken, bulkReads } = await liveHive({ ...planOfLength(2), sizes: { series: 1_200, histograms: 20, buckets: 5 } })
   expect(broken).toEqual([])
   expect(bulkReads).toBeGreaterThan(50)
-})
-
-/** What else a seed decides changes with the program, so that one without a list of faults is hardly more than any other seed. */
-const tried = Object.entries(found).filter(([, { faults }]) => isLong || faults !== undefined)
-it.each(tried)('no longer: %s', { timeout }, async (_, { seed, isSending = false, hasAbsences = false, faults }) => {
-  const planned = hasAbsences ? absencesPlan(seed) : planOfLength(seed)
-  // kinds of faults that came later are no part of what was found
-  const plan = { ...planned, faults: planned.faults.filter(({ kind }) => !laterKinds.includes(kind)), isSending }
-  const whole = faults?.map((fault): Fault => ({
-    kind: 'node crashes',
-    atMs: 0,
-    forMs: 0,
-    who: '',
-    other: '',
-    shard: 0,
-    degree: 0,
-    ...fault,
-  }))
-  expect((await liveHive(whole === undefined ? plan : { ...plan, faults: whole })).broken).toEqual([])
 })
 
 it('does the same for the same seed', { timeout }, async () => {

@@ -1,10 +1,12 @@
-// `promhive sim`: simulates whole hives in virtual time, from a seed.
+// `promhive sim`: simulates whole hives in virtual time, from a seed or a script.
 // Exit codes: 0 all promises were kept, 1 one was broken, or the command line is invalid.
-import { Command, CommanderError, InvalidArgumentError } from 'commander'
+import { readFileSync } from 'node:fs'
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
+import { messageOf } from '../../base/errors.ts'
 import { smallest } from '../../base/extremes.ts'
-import { printFault } from '../../server/simulation/faults.ts'
 import { liveHive, shrink, type HiveLife } from '../../server/simulation/hive-life.ts'
-import { natsAwayPlan, planOf, sizesOf } from '../../server/simulation/plan.ts'
+import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../server/simulation/plan.ts'
+import { parseScripts, printScript } from '../../server/simulation/script.ts'
 
 /** Events are shown from this long before a broken promise until this long after it. */
 const shownSeconds = 15
@@ -19,6 +21,7 @@ type Options = Readonly<{
   large: boolean
   events: boolean
   shrink: boolean
+  script?: Readonly<{ path: string; scripts: ReturnType<typeof parseScripts> }>
 }>
 
 function wholeNumber(text: string): number {
@@ -33,6 +36,14 @@ function aboveZero(text: string): number {
   return number
 }
 
+function scriptFile(path: string): Options['script'] {
+  try {
+    return { path, scripts: parseScripts(readFileSync(path, 'utf8').replace(/^\uFEFF/, '')) }
+  } catch (thrown) {
+    throw new InvalidArgumentError(messageOf(thrown))
+  }
+}
+
 function parse(argv: readonly string[]): Options {
   const program = new Command('promhive sim')
     .description(
@@ -44,7 +55,12 @@ function parse(argv: readonly string[]): Options {
     .option('--nats-away', 'the only fault is that all NATS servers are unavailable for an hour')
     .option('--sending', 'nodes also send their samples by remote write to a receiver, which is unavailable for a while')
     .option('--large', 'every run has thousands of series and native histograms, instead of one in twenty')
-    .option('--shrink', 'if a run fails, find the faults that are necessary for this')
+    .addOption(
+      new Option('--script <file>', 'take the faults from the scripts in this file')
+        .argParser(scriptFile)
+        .conflicts(['hours', 'natsAway', 'sending', 'large']),
+    )
+    .option('--shrink', 'if a run fails, print a script with the faults that are necessary for this')
     .option('--events', 'print all events')
     .allowExcessArguments(false)
     .exitOverride()
@@ -67,30 +83,42 @@ export async function sim(argv: readonly string[]): Promise<number> {
     if (thrown instanceof CommanderError) return thrown.exitCode
     throw thrown
   }
-  const { seed: first, runs, hours, natsAway, sending, large, events: isWordy } = options
   const startMs = performance.now()
-  let failed = 0
-  let written = 0
-  for (let seed = first; seed < first + runs; seed++) {
-    const plan = { ...(natsAway ? natsAwayPlan(seed) : planOf(seed, hours)), isSending: sending, ...(large && { sizes: sizesOf(seed) }) }
+  let [runs, failed, written] = [0, 0, 0]
+  for (const { name, plan } of plansOf(options)) {
     const life = await liveHive(plan)
+    runs++
     written += life.written
-    if (isWordy) console.log(life.events.join('\n'))
+    if (options.events) console.log(life.events.join('\n'))
     if (life.broken.length === 0) continue
     failed++
-    if (!isWordy) console.log(around(life).join('\n'))
-    for (const { promise } of life.broken) console.log(`seed ${seed}: ${promise}`)
+    if (!options.events) console.log(around(life).join('\n'))
+    for (const { promise } of life.broken) console.log(`${name}: ${promise}`)
     if (options.shrink) {
-      const { faults } = await shrink(plan)
-      console.log(`seed ${seed}: it takes ${faults.length === 0 ? 'no fault' : 'these faults'}`)
-      for (const fault of faults) console.log(`  at ${(fault.atMs / 1000).toFixed(1)} s ${printFault(fault)}`)
+      const small = await shrink(plan)
+      console.log(`${name}: it takes ${small.faults.length === 0 ? 'no fault' : 'these faults'}\n${printScript(small)}`)
     }
-    const given = `${hours > 0 ? ` --hours ${hours}` : ''}${natsAway ? ' --nats-away' : ''}${sending ? ' --sending' : ''}${large ? ' --large' : ''}`
-    console.log(`again, with all that happened: promhive sim --seed ${seed}${given} --events`)
+    console.log(`again, with all that happened: promhive sim --seed ${plan.seed}${flagsOf(options)} --events`)
   }
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
   console.log(`${runs} runs, ${failed} with a broken promise, ${written} samples acknowledged, ${seconds} s`)
   return failed > 0 ? 1 : 0
+}
+
+function* plansOf({ seed: first, runs, hours, natsAway, sending, large, script }: Options): Generator<{ name: string; plan: HivePlan }> {
+  for (let seed = first; seed < first + runs; seed++) {
+    if (script !== undefined) yield* script.scripts.map(({ title, plan }) => ({ name: `${title}, seed ${seed}`, plan: { ...plan, seed } }))
+    else {
+      const plan = natsAway ? natsAwayPlan(seed) : planOf(seed, hours)
+      yield { name: `seed ${seed}`, plan: { ...plan, isSending: sending, ...(large && { sizes: sizesOf(seed) }) } }
+    }
+  }
+}
+
+/** The flags that a repetition of a run needs. */
+function flagsOf({ hours, natsAway, sending, large, script }: Options): string {
+  if (script !== undefined) return ` --script ${script.path}`
+  return `${hours > 0 ? ` --hours ${hours}` : ''}${natsAway ? ' --nats-away' : ''}${sending ? ' --sending' : ''}${large ? ' --large' : ''}`
 }
 
 /** The planned faults, and the events around the first broken promise. */

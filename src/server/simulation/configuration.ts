@@ -46,20 +46,23 @@ groups:
 const sending = `
 remote_write: [{url: 'http://receiver/', queue_config: {batch_send_deadline: 1s}}]
 `
-const memoryFiles = (more: string): ConfigFiles => ({
+const memoryFiles = (main: string): ConfigFiles => ({
   readFile(path) {
     const text = files[path]
     if (text === undefined) throw new Error(`open ${path}: no such file or directory`)
-    return utf8Bytes(path === '/prometheus.yml' ? text + more : text)
+    return utf8Bytes(path === '/prometheus.yml' ? main : text)
   },
   glob: (pattern) => (pattern in files ? [pattern] : []),
 })
 
+/** What a hive does: clients only write and read; nodes also scrape and evaluate rules; Alertmanagers also run and notify. */
+export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>
 
-const known = new Map<boolean, NodeConfiguration>()
-export function nodeConfiguration(isSending: boolean): NodeConfiguration {
-  const before = known.get(isSending)
+const known = new Map<string, NodeConfiguration>()
+export function nodeConfiguration(isSending: boolean, work: Work = 'alerts'): NodeConfiguration {
+  const main = (work === 'writes' ? '' : files['/prometheus.yml']!) + (isSending ? sending : '')
+  const before = known.get(main)
   if (before !== undefined) return before
   const argv = [
     '--config.file=/prometheus.yml',
@@ -72,8 +75,8 @@ export function nodeConfiguration(isSending: boolean): NodeConfiguration {
   const parsed = parseServeFlags(argv, { program: 'promhive', version: 'simulated' })
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
   const settings = settingsOf(parsed)
-  const made = { settings, loaded: loadConfiguration(settings, memoryFiles(isSending ? sending : '')) }
-  known.set(isSending, made)
+  const made = { settings, loaded: loadConfiguration(settings, memoryFiles(main)) }
+  known.set(main, made)
   return made
 }
 

@@ -7,13 +7,14 @@ import { messageOf } from '../../base/errors.ts'
 import { seededRng } from '../../base/rng.ts'
 import { BulkClient } from './bulk-client.ts'
 import { alertmanagers, hosts } from './configuration.ts'
-import { calm, nodeNames, printFault, scheduleFaults } from './faults.ts'
+import { scheduleExpectations } from './expectations.ts'
+import { absenceKinds, calm, nodeNames, printFault, scheduleFaults } from './faults.ts'
 import { HiveWorld } from './hive-world.ts'
 import type { Mistake } from './mistakes.ts'
 import type { HivePlan } from './plan.ts'
 import { isExcused, judge } from './promises.ts'
 import { Receiver } from './receiver.ts'
-import { Workload, type Broken } from './workload.ts'
+import { clients, moreClients, Workload, type Broken } from './workload.ts'
 
 export type HiveLife = Readonly<{
   /** Broken promises. */
@@ -44,7 +45,15 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
   const world = new HiveWorld(rng.fork(), { ...plan, ...(mistake !== undefined && { mistake }) })
   calm(world)
   for (const fault of plan.faults) world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
-  const workload = new Workload(world, rng.fork(), plan.outages, plan.snapshotEveryMs === undefined ? undefined : plan.endMs)
+  const { nodes = nodeNames, work = 'alerts', expectations } = plan
+  const readsAll = plan.snapshotEveryMs !== undefined || expectations !== undefined
+  const workload = new Workload(
+    world,
+    rng.fork(),
+    plan.outages,
+    readsAll ? plan.endMs : undefined,
+    work === 'writes' ? moreClients : clients,
+  )
   const bulk = plan.sizes === undefined ? null : new BulkClient(world, rng.fork(), plan.sizes)
   if (plan.sizes !== undefined) world.say(`planned: sizes ${JSON.stringify(plan.sizes)}`)
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
@@ -55,15 +64,18 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
     }))
   const broken: Broken[] = []
   try {
-    nodeNames.forEach((name, i) => world.clock.after(i * 1_500, () => world.startNode(name)))
-    alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
+    nodes.forEach((name, i) => world.clock.after(i * 1_500, () => world.startNode(name)))
+    if (work === 'alerts') alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
     scheduleFaults(world, plan.faults)
-    for (const { kind, who, atMs, forMs } of plan.faults) if (kind.includes('cut off')) workload.watch(who, atMs, atMs + forMs)
+    for (const { kind, who, atMs, forMs } of plan.faults)
+      if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind))) workload.watch(who, atMs, atMs + forMs)
+    const unmet = scheduleExpectations(world, workload, expectations ?? [])
     await world.clock.advance(plan.healedMs)
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
     bulk?.stop()
+    for (const [{ statement, atMs }, problem] of unmet) broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
     appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver, bulk))])
     await bulk?.checkAfterRestarts()
   } catch (thrown) {

@@ -25,7 +25,7 @@ import { openAlertmanager, type OpenAlertmanager } from '../alertmanager/assembl
 import { MemberStorage } from '../hive/member-storage.ts'
 import { Roles } from '../prometheus/roles.ts'
 import { openStorage, type Storage } from '../storage/storage.ts'
-import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration } from './configuration.ts'
+import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration, type Work } from './configuration.ts'
 import { Machine } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
 import { smallWorld, type WorldOptions } from './small-storage.ts'
@@ -46,6 +46,7 @@ export type HiveWorldOptions = Readonly<{
   shards: number
   chunkRangeMs: number
   isSending?: boolean
+  work?: Work
   mistake?: Mistake
   /** Logs are trimmed after snapshots. Default: as in a server. */
   snapshotEveryMs?: number
@@ -319,7 +320,7 @@ export class HiveWorld {
       clock,
     )
     const history = await openHistory?.({ machine, logger, storage, member, membership })
-    const { settings, loaded } = this.#options.configuration ?? nodeConfiguration(this.#options.isSending ?? false)
+    const { settings, loaded } = this.#options.configuration ?? nodeConfiguration(this.#options.isSending ?? false, this.#options.work)
     const roles = new Roles(settings, storage, loaded, {
       ...deps,
       hostname: name,

@@ -1,7 +1,8 @@
 // Plans a simulated run from a seed: when hosts fail, and which faults the hive has.
 import { seededRng } from '../../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
-import { hosts } from './configuration.ts'
+import { hosts, type Work } from './configuration.ts'
+import type { Expectation } from './expectations.ts'
 import { absenceKinds, drawFaults, laterKinds, type Fault } from './faults.ts'
 import type { Outage } from './workload.ts'
 
@@ -19,9 +20,15 @@ export type HivePlan = Readonly<{
   snapshotEveryMs?: number
   /** Given in runs in which a client writes many series and native histograms. */
   sizes?: Sizes
+  /** The nodes that start the hive. Default: a, b and c. */
+  nodes?: readonly string[]
+  /** Default: alerts. */
+  work?: Work
+  /** Given in scripts. */
+  expectations?: readonly Expectation[]
 }>
 
-const firstFaultMs = 15_000
+export const firstFaultMs = 15_000
 const faultsForMs = 50_000
 const quietMs = 40_000
 /** How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported. */

@@ -11,7 +11,7 @@ import { laterKinds, nodeNames, type FaultKind } from './faults.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 import type { Receiver } from './receiver.ts'
-import { clients, type Broken, type Outage, type Workload } from './workload.ts'
+import type { Broken, Outage, Workload } from './workload.ts'
 
 /** Newer samples may not have reached all replicas yet. */
 const settledMs = 10_000
@@ -97,9 +97,12 @@ export async function judge(
   judgeSeries(series, report)
   judgeClients(series, workload, endMs, report)
   bulk?.checkStored(series, endMs)
-  judgeScrapes(series, workload, plan, { wallMs, endMs }, report)
-  judgeRules(series, world.log, plan, { wallMs, endMs }, report)
-  judgePages(workload, plan, report)
+  const { work = 'alerts' } = plan
+  if (work !== 'writes') {
+    judgeScrapes(series, workload, plan, { wallMs, endMs }, report)
+    judgeRules(series, world.log, plan, { wallMs, endMs }, report)
+  }
+  if (work === 'alerts') judgePages(workload, plan, report)
   if (receiver !== null) judgeReceiver(series, receiver, wallMs, report)
   await judgeReplicas(world, nodes, endMs, report)
   if (workload.reads === 0) report('nobody could read')
@@ -134,10 +137,10 @@ function judgeSeries(series: readonly SeriesColumns[], report: Report): void {
 }
 
 function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, report: Report): void {
-  for (const client of clients) {
+  for (const [client, written] of workload.written) {
     const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
     const stored = new Map(Array.from(found?.times ?? [], (timeMs, i) => [timeMs, found!.values[i]!]))
-    const samples = workload.written.get(client)!.filter(({ timeMs }) => timeMs <= endMs)
+    const samples = written.filter(({ timeMs }) => timeMs <= endMs)
     const lost = samples.filter(({ timeMs, ackedMs }) => ackedMs < Infinity && !stored.has(timeMs))
     if (lost.length > 0)
       report(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
@@ -218,8 +221,8 @@ function disturbances({ faults }: Pick<HivePlan, 'faults'>, fromMs: number, toMs
 }
 
 /** Whether another node could do the work of a node that is down. */
-function isSomebodyThere({ faults }: HivePlan, atMs: number): boolean {
-  return nodeNames.some(
+function isSomebodyThere({ faults, nodes = nodeNames }: HivePlan, atMs: number): boolean {
+  return nodes.some(
     (name) =>
       !faults.some(
         ({ kind, who, other, atMs: fromMs, forMs }) =>
@@ -235,16 +238,16 @@ function isSomebodyThere({ faults }: HivePlan, atMs: number): boolean {
  * Alertmanagers end an alert that nobody sends again.
  * No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are.
  */
-export function isExcused({ faults }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
+export function isExcused({ faults, nodes = nodeNames }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
   const isUnattended = (atMs: number): boolean => {
     const now = faults.filter(({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'))
     const has = (name: string, kinds: readonly FaultKind[]): boolean =>
       now.some(({ kind, who, other }) => kinds.includes(kind) && (who === name || (pairKinds.includes(kind) && other === name)))
-    const running = nodeNames.filter((name) => !has(name, downKinds))
+    const running = nodes.filter((name) => !has(name, downKinds))
     const working = running.filter((name) => !has(name, ['a node is drained']))
     const hasNoServer = (name: string): boolean => now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, partitionKinds)
     const isAlone = (name: string): boolean => has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
-    return running.length < nodeNames.length && working.every((name) => hasNoServer(name) && isAlone(name))
+    return running.length < nodes.length && working.every((name) => hasNoServer(name) && isAlone(name))
   }
   const seconds = Array.from({ length: (validMs + evaluationMs) / 1000 }, (_, i) => endMs! - i * 1000)
   return isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs

@@ -23,6 +23,8 @@ export type Written = {
 }
 
 export const clients = ['0', '1'] as const
+/** The series of these clients fall into four different shards, so that all logs have records even without scrapes. */
+export const moreClients = ['0', '1', '2', '8'] as const
 const writeEveryMs = 1_500
 const readEveryMs = 6_000
 /** When a node that is watched is asked. */
@@ -42,7 +44,7 @@ const readDelayMs = 10_000
 export class Workload {
   readonly scrapes = new Map<string, Scrape[]>(hosts.map((host) => [host, []]))
   readonly calls: Call[] = []
-  readonly written = new Map<string, Written[]>(clients.map((client) => [client, []]))
+  readonly written: ReadonlyMap<string, Written[]>
   readonly broken: Broken[] = []
   /** Number of answered queries; then of those with a warning about missing samples. */
   reads = 0
@@ -55,7 +57,8 @@ export class Workload {
   #isOver = false
 
   /** @param readWindowMs the range in which readers count samples. */
-  constructor(world: HiveWorld, rng: Rng, outages: readonly Outage[], readWindowMs = 20_000) {
+  constructor(world: HiveWorld, rng: Rng, outages: readonly Outage[], readWindowMs = 20_000, writers: readonly string[] = clients) {
+    this.written = new Map(writers.map((client) => [client, []]))
     this.#readWindowMs = readWindowMs
     this.#world = world
     this.#rng = rng
@@ -67,7 +70,7 @@ export class Workload {
       return { status: 200, headers: { 'content-type': 'application/json' }, body: found }
     })
     world.network.serve('pager', ({ body, from }) => this.#called(utf8Text(body!), from))
-    for (const client of clients) void this.#write(client)
+    for (const client of writers) void this.#write(client)
     void this.#read()
   }
 
@@ -81,7 +84,7 @@ export class Workload {
     for (const atMs of [...afterBeginMs.map((ms) => fromMs + ms), ...afterEndMs.map((ms) => toMs + ms)])
       this.#world.clock.after(atMs, () => {
         const node = this.#world.node(name)
-        if (node !== null) void this.#request(node)
+        if (node !== null) void this.request(node)
       })
   }
 
@@ -183,27 +186,27 @@ export class Workload {
     while (!this.#isOver) {
       const { nodes } = this.#world
       const node = nodes[this.#rng.below(nodes.length)]
-      if (node !== undefined) await Promise.race([this.#request(node), clock.sleep(10_000)])
+      if (node !== undefined) await Promise.race([this.request(node), clock.sleep(10_000)])
       await clock.sleep(readEveryMs)
     }
   }
 
   /** Checks that the response of a node is that of a single server: it has all samples that could be read before, and no others. */
-  async #request(node: HiveNode): Promise<void> {
+  async request(node: HiveNode): Promise<'complete' | 'partial' | 'failed'> {
     const { clock } = this.#world
     const beganMs = clock.monotonicMs()
     const nowMs = clock.nowMs()
     const untilMs = nowMs - readDelayMs
     const readWindowMs = this.#readWindowMs
-    const query = `count_over_time(written[${readWindowMs / 1000}s] offset ${readDelayMs / 1000}s) or last_over_time(written[5m])`
+    const query = `count_over_time(written[${readWindowMs}ms] offset ${readDelayMs / 1000}s) or last_over_time(written[5m])`
     const [counts, lasts] = await Promise.all(
       query.split(' or ').map((one) => node.roles.queries.ruleQuery(one, nowMs, new Cancel()).catch(() => null)),
     )
-    if (counts === null || lasts === null || counts === undefined || lasts === undefined) return
+    if (counts === null || lasts === null || counts === undefined || lasts === undefined) return 'failed'
     this.reads++
-    if (counts.lacks !== undefined || lasts.lacks !== undefined) this.partialReads++
-    for (const client of clients) {
-      const samples = this.written.get(client)!
+    const isPartial = counts.lacks !== undefined || lasts.lacks !== undefined
+    if (isPartial) this.partialReads++
+    for (const [client, samples] of this.written) {
       // An incomplete response must say so
       const owedBy = ({ lacks }: typeof counts): Written[] =>
         lacks === undefined ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
@@ -220,5 +223,6 @@ export class Workload {
       if (last < least || last >= samples.length)
         this.#report(`${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`) // prettier-ignore
     }
+    return isPartial ? 'partial' : 'complete'
   }
 }

@@ -1,0 +1,79 @@
+// The statements of a script that check something at one moment. They see only what users see: responses, acks, pages and the status.
+import type { HiveWorld } from './hive-world.ts'
+import type { Workload } from './workload.ts'
+
+/** Resolves to what is wrong, or to null. */
+type Check = (world: HiveWorld, workload: Workload) => Promise<string | null>
+export type Expectation = Readonly<{ atMs: number; statement: string; check: Check }>
+
+/** Clients write more often than this, also if they must try another node. */
+const writtenWithinMs = 5_000
+
+const differs = (found: string, wanted: string): string | null => (found === wanted ? null : `found ${found || 'none'}`)
+
+/** Every response is also checked for wrong results, by the workload. */
+function responds(name: string, allowed: readonly string[]): Check {
+  return async (world, workload) => {
+    const node = world.node(name)
+    const outcome = node === null ? 'not running' : await workload.request(node)
+    return allowed.includes(outcome) ? null : `found ${outcome}`
+  }
+}
+
+const acksWrites: Check = async ({ clock }, { written }) => {
+  const waiting = [...written].filter(
+    ([, samples]) => !samples.some(({ ackedMs }) => ackedMs < Infinity && ackedMs > clock.monotonicMs() - writtenWithinMs),
+  )
+  return waiting.length === 0 ? null : `no recent ack for client ${waiting.map(([client]) => client).join(' and ')}`
+}
+
+function paged(host: string, statuses: string): Check {
+  return async (_, { calls }) => differs(calls.flatMap(({ instance, status }) => (instance === host ? [status] : [])).join(' '), statuses)
+}
+
+function lastPaged(host: string, status: string): Check {
+  return async (_, { calls }) => differs(calls.findLast(({ instance }) => instance === host)?.status ?? '', status)
+}
+
+function hasMembers(names: string): Check {
+  return async ({ nodes }) => {
+    const lists = nodes.map(({ membership }) => membership.table.nodes.flatMap(({ name, state }) => (state === 'left' ? [] : [name])))
+    return differs([...new Set(lists.map((list) => list.sort().join(' ')))].join(' and '), names)
+  }
+}
+
+const statements: readonly (readonly [RegExp, (...parts: string[]) => Check])[] = [
+  [/^query (\w+)$/, (name) => responds(name, ['complete', 'partial', 'failed'])],
+  [/^expect (\w+) answers in full$/, (name) => responds(name, ['complete'])],
+  [/^expect (\w+) warns$/, (name) => responds(name, ['partial', 'failed'])],
+  [/^expect writes succeed$/, () => acksWrites],
+  [/^expect members (.+)$/, hasMembers],
+  [/^expect pages of (\w+):((?: firing| resolved)*)$/, (host, statuses) => paged(host, statuses.trim())],
+  [/^expect the last page of (\w+): (firing|resolved)$/, lastPaged],
+]
+
+/** Null if the statement is not an expectation. */
+export function expectationOf(statement: string, atMs: number): Expectation | null {
+  for (const [pattern, checkOf] of statements) {
+    const found = pattern.exec(statement)
+    if (found !== null) return { atMs, statement, check: checkOf(...found.slice(1)) }
+  }
+  return null
+}
+
+/** Schedules the checks. Returns the problems, which grow as time passes; a check counts as one until it has finished. */
+export function scheduleExpectations(
+  world: HiveWorld,
+  workload: Workload,
+  expectations: readonly Expectation[],
+): ReadonlyMap<Expectation, string> {
+  const problems = new Map(expectations.map((one) => [one, 'no response']))
+  for (const one of expectations)
+    world.clock.after(one.atMs, () => {
+      // The second timer runs after the faults that end at the same moment
+      world.clock.after(0, () => {
+        void one.check(world, workload).then((problem) => (problem === null ? problems.delete(one) : problems.set(one, problem)))
+      })
+    })
+  return problems
+}

@@ -1,0 +1,246 @@
+// Scripts for the simulator: a situation in words, which keeps its meaning when the code draws its random numbers differently.
+//
+//   start a b c
+//   crash b; advance 70s
+//   expect a answers in full
+//   start b; advance 20s
+//
+// Only `start` at the beginning and `advance` take time. A script becomes a plan, so its run is checked for all promises, as a seed's is.
+import { parseDuration } from '../../model/duration.ts'
+import { alertmanagers, hosts } from './configuration.ts'
+import { expectationOf, type Expectation } from './expectations.ts'
+import { joiner, nodeNames, type Fault, type FaultKind } from './faults.ts'
+import { firstFaultMs, type HivePlan } from './plan.ts'
+import type { Outage } from './workload.ts'
+
+/** The statement that begins each kind of fault, and the one that ends it. Faults without an end take the option `for=DURATION`. */
+const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]>> = {
+  'node crashes': ['crash WHO', 'start WHO'],
+  'more nodes crash than there are copies': ['crash WHO OTHER', 'start WHO OTHER'],
+  'node stands still': ['suspend WHO', 'resume WHO'],
+  'a node joins': ['add a node'],
+  'a node is drained': ['drain WHO'],
+  'clock of a node is set': ['skew the clock of WHO', 'correct the clock of WHO'],
+  'disk is full': ['fill the disk of WHO', 'free the disk of WHO'],
+  'disk is slow': ['slow the disk of WHO', 'repair the disk of WHO'],
+  'service discovery does not answer a node': ['break discovery on WHO', 'repair discovery on WHO'],
+  'node is cut off from NATS': ['cut WHO from NATS', 'reconnect WHO to NATS'],
+  'node does not reach another': ['cut WHO from OTHER', 'reconnect WHO to OTHER'],
+  'node is cut off from everyone': ['isolate WHO', 'reconnect WHO'],
+  'two nodes are cut off from NATS and the others': ['isolate WHO OTHER', 'reconnect WHO OTHER'],
+  'node is cut off together with its NATS server': ['isolate WHO with its NATS server', 'reconnect WHO with its NATS server'],
+  'requests fail and are slow': ['disturb HTTP', 'repair HTTP'],
+  'NATS is away': ['stop NATS', 'start NATS'],
+  'NATS loses its storage': ['stop and wipe NATS', 'start the empty NATS'],
+  'nodes move to other NATS servers': ['move to other NATS servers'],
+  'a stream has no leader': ['stall the stream of shard SHARD', 'resume the stream of shard SHARD'],
+  'the table has no leader': ['stall the table', 'resume the table'],
+  'a stream is full': ['fill the stream of shard SHARD', 'free the stream of shard SHARD'],
+  'NATS loses questions and answers': ['disturb JetStream', 'repair JetStream'],
+  'messages are lost, late and doubled': ['disturb NATS messages', 'repair NATS messages'],
+  'an Alertmanager crashes': ['crash Alertmanager WHO', 'start Alertmanager WHO'],
+  'Alertmanagers do not hear each other': ['cut Alertmanager WHO from OTHER', 'reconnect Alertmanager WHO to OTHER'],
+  'the pager fails': ['break the pager', 'repair the pager'],
+}
+const kinds = Object.keys(phrases) as FaultKind[]
+const machinePattern = `[a-z]|${alertmanagers.join('|')}`
+const defaults = { who: '', other: '', shard: 0, degree: 0.5, forMs: 0 }
+
+type Subject = Pick<Fault, 'who' | 'other' | 'shard'>
+type Options = ReadonlyMap<string, string>
+
+function fill(phrase: string, { who, other, shard }: Subject): string {
+  return phrase.replace('WHO', who).replace('OTHER', other).replace('SHARD', String(shard))
+}
+
+function match(phrase: string, words: string): Partial<Subject> | null {
+  const found = new RegExp(
+    `^${phrase.replace('WHO', `(?<who>${machinePattern})`).replace('OTHER', `(?<other>${machinePattern})`).replace('SHARD', '(?<shard>\\d+)')}$`,
+  ).exec(words)
+  if (found === null) return null
+  const { shard, ...machines } = found.groups ?? {}
+  return { ...machines, ...(shard !== undefined && { shard: Number(shard) }) }
+}
+
+/** Splits a statement into its words and its options, such as `shard=2`. */
+function split(statement: string): Readonly<{ words: string; options: Options }> {
+  const parts = statement.split(/\s+/)
+  return {
+    words: parts.filter((part) => !part.includes('=')).join(' '),
+    options: new Map(parts.filter((part) => part.includes('=')).map((part) => part.split('=') as [string, string])),
+  }
+}
+
+function numberOf(text: string): number {
+  if (!/^\d+(\.\d+)?$/.test(text)) throw new Error(`"${text}" is not a number`)
+  return Number(text)
+}
+
+/** Also reads fractions of seconds, such as `1.5s`. */
+function durationOf(text: string): number {
+  if (/^[\d.]+s$/.test(text)) return Math.round(numberOf(text.slice(0, -1)) * 1000)
+  const { ms, problem } = parseDuration(text)
+  if (problem !== null) throw new Error(problem)
+  return ms
+}
+
+/** Converts each option by the function of its name, and merges the results. */
+function read<T>(options: Options, readers: Readonly<Record<string, (text: string) => Partial<T>>>): Partial<T> {
+  const values: Partial<T> = {}
+  for (const [name, text] of options) {
+    if (!Object.hasOwn(readers, name)) throw new Error(`unknown option "${name}"`)
+    Object.assign(values, readers[name]!(text))
+  }
+  return values
+}
+
+class Script {
+  readonly #start: Partial<HivePlan> & Pick<Required<HivePlan>, 'nodes' | 'shards' | 'chunkRangeMs'>
+  readonly #faults: Fault[] = []
+  /** Faults that have begun and not yet ended. */
+  readonly #open = new Set<Fault>()
+  readonly #outages: Outage[] = []
+  readonly #expectations: Expectation[] = []
+  #nowMs = firstFaultMs
+
+  constructor(first: string) {
+    const { words, options } = split(first)
+    const [, names, parts] = /^start ([a-z](?: [a-z])*)(?: with (.+))?$/.exec(words) ?? []
+    if (names === undefined) throw new Error('a script begins like "start a b c"')
+    const wanted = parts?.split(' and ') ?? []
+    const unknown = wanted.find((part) => !['rules', 'alerts', 'remote write'].includes(part))
+    if (unknown !== undefined) throw new Error(`a hive starts with rules, alerts or remote write, not with "${unknown}"`)
+    this.#start = {
+      nodes: names.split(' '),
+      shards: 4,
+      chunkRangeMs: 240_000,
+      work: wanted.includes('alerts') ? 'alerts' : wanted.includes('rules') ? 'rules' : 'writes',
+      isSending: wanted.includes('remote write'),
+      ...read<HivePlan>(options, {
+        shards: (text) => ({ shards: numberOf(text) }),
+        blocks: (text) => ({ chunkRangeMs: durationOf(text) }),
+        snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
+      }),
+    }
+  }
+
+  add(statement: string): void {
+    const atMs = this.#nowMs
+    const [verb, object = ''] = statement.split(/ (.*)/)
+    const isHost = (hosts as readonly string[]).includes(object)
+    const expectation = expectationOf(statement, atMs)
+    if (expectation !== null) this.#expectations.push(expectation)
+    else if (verb === 'advance') this.#nowMs += durationOf(object)
+    else if (verb === 'fail' && isHost) this.#outages.push({ host: object, fromMs: atMs, toMs: Infinity })
+    else if (verb === 'repair' && isHost) this.#repairHost(object)
+    else if (!this.#endFault(statement)) this.#beginFault(statement)
+  }
+
+  plan(): HivePlan {
+    for (const fault of this.#open) throw new Error(`the script lacks "${fill(phrases[fault.kind][1]!, fault)}": all faults must end`)
+    return {
+      seed: 1,
+      ...this.#start,
+      faults: this.#faults,
+      outages: this.#outages,
+      expectations: this.#expectations,
+      healedMs: this.#faults.reduce((lastMs, { atMs, forMs }) => Math.max(lastMs, atMs + forMs), firstFaultMs),
+      endMs: this.#nowMs,
+    }
+  }
+
+  #repairHost(host: string): void {
+    const at = this.#outages.findIndex((outage) => outage.host === host && outage.toMs === Infinity)
+    if (at < 0) throw new Error(`${host} has not failed`)
+    this.#outages[at] = { ...this.#outages[at]!, toMs: this.#nowMs }
+  }
+
+  #endFault(statement: string): boolean {
+    const fault = [...this.#open].find((one) => fill(phrases[one.kind][1]!, one) === statement)
+    if (fault === undefined) return false
+    this.#open.delete(fault)
+    this.#faults[this.#faults.indexOf(fault)] = { ...fault, forMs: this.#nowMs - fault.atMs }
+    return true
+  }
+
+  #beginFault(statement: string): void {
+    const { words, options } = split(statement)
+    const kind = kinds.find((one) => match(phrases[one][0], words) !== null)
+    if (kind === undefined) throw new Error('it neither begins a fault nor ends one that has begun')
+    const [begin, end] = phrases[kind]
+    const given = read<Fault>(options, {
+      shard: (text) => ({ shard: numberOf(text) }),
+      severity: (text) => ({ degree: numberOf(text) }),
+      ...(end === undefined && { for: (text: string) => ({ forMs: durationOf(text) }) }),
+    })
+    const fault: Fault = { kind, atMs: this.#nowMs, ...defaults, ...match(begin, words), ...given }
+    const machines = ['', ...this.#start.nodes, joiner, ...alertmanagers]
+    for (const name of [fault.who, fault.other]) if (!machines.includes(name)) throw new Error(`there is no node ${name}`)
+    if (fault.shard >= this.#start.shards) throw new Error(`there is no shard ${fault.shard}`)
+    this.#faults.push(fault)
+    if (end !== undefined) this.#open.add(fault)
+  }
+}
+
+/**
+ * Reads a script. Statements end at `;` and at the end of a line, and `#` begins a comment.
+ * The plan's seed can be changed: it decides only details, such as the delay of each message.
+ * @throws an error that names the first invalid statement.
+ */
+export function parseScript(text: string, firstLine = 1): HivePlan {
+  let script: Script | null = null
+  for (const [i, line] of text.split('\n').entries()) {
+    const statements = line.split('#')[0]!.split(';')
+    for (const statement of statements.map((one) => one.trim().replace(/\s+/g, ' ')).filter((one) => one !== '')) {
+      try {
+        if (script === null) script = new Script(statement)
+        else script.add(statement)
+      } catch (thrown) {
+        throw new Error(`line ${firstLine + i}: cannot read "${statement}": ${(thrown as Error).message}`, { cause: thrown })
+      }
+    }
+  }
+  if (script === null) throw new Error('the script is empty')
+  return script.plan()
+}
+
+/** Reads a file with one script, or with several that each follow a line `=== title`. Throws as `parseScript` does. */
+export function parseScripts(text: string): Readonly<{ title: string; plan: HivePlan }>[] {
+  const lines = text.split('\n')
+  const titles = [...lines.keys()].filter((at) => lines[at]!.startsWith('==='))
+  if (titles.length === 0) return [{ title: 'script', plan: parseScript(text) }]
+  return titles.map((at, i) => ({
+    title: lines[at]!.slice(3).trim(),
+    plan: parseScript(lines.slice(at + 1, titles[i + 1]).join('\n'), at + 2),
+  }))
+}
+
+/** Writes the faults and outages of a plan as a script, with a line for each. */
+export function printScript(plan: HivePlan): string {
+  const events = plan.outages.flatMap(({ host, fromMs, toMs }) => [
+    { atMs: fromMs, text: `fail ${host}` },
+    { atMs: toMs, text: `repair ${host}` },
+  ])
+  for (const fault of plan.faults) {
+    const { kind, atMs, forMs, shard, degree } = fault
+    const [begin, end] = phrases[kind]
+    const options = [
+      shard !== defaults.shard && !begin.includes('SHARD') ? ` shard=${shard}` : '',
+      degree !== defaults.degree ? ` severity=${degree.toFixed(3)}` : '',
+      end === undefined && forMs > 0 ? ` for=${forMs / 1000}s` : '',
+    ]
+    events.push({ atMs, text: fill(begin, fault) + options.join('') })
+    if (end !== undefined) events.push({ atMs: atMs + forMs, text: fill(end, fault) })
+  }
+  const { nodes = nodeNames, work = 'alerts', isSending = false, shards, chunkRangeMs, snapshotEveryMs, endMs } = plan
+  const parts = [...(work === 'writes' ? [] : [work]), ...(isSending ? ['remote write'] : [])]
+  const snapshots = snapshotEveryMs === undefined ? '' : ` snapshots=${snapshotEveryMs / 1000}s`
+  let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
+  text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
+  let nowMs = firstFaultMs
+  for (const event of [...events.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs), { atMs: endMs, text: '' }]) {
+    text += `${event.atMs > nowMs ? `; advance ${(event.atMs - nowMs) / 1000}s` : ''}\n${event.text}`
+    nowMs = event.atMs
+  }
+  return text
+}
