@@ -1,11 +1,13 @@
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { longTests } from './test/support/long-tests.ts'
 
 // These tests leave nothing behind. One process runs many of their files, so it loads and optimizes the sources once.
 // The soak test is excluded because it measures the memory of its process
 const simulated = ['test/sim/!(soak).test.ts']
 const unit = ['test/{unit,conformance,tidy}/**/*.test.ts']
+const long = Object.keys(longTests)
 
 const root = import.meta.dirname.replaceAll('\\', '/')
 /** The program's sources, except for the web application, whose JSX Node cannot load. */
@@ -41,7 +43,8 @@ export default defineConfig({
     reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/summary-reporter.ts'],
     // Projects start in the order of their names. The long files come first, and the short ones fill the gaps at the end
     projects: [
-      { extends: true, test: { name: 'isolated', include: ['test/**/*.test.ts'], exclude: [...simulated, ...unit] } },
+      { extends: true, test: { name: 'isolated', include: ['test/**/*.test.ts'], exclude: [...simulated, ...unit, ...long] } },
+      { extends: true, test: { name: 'long', include: long } },
       { extends: true, test: { name: 'simulated', include: simulated, isolate: false } },
       { extends: true, test: { name: 'unit', include: unit, isolate: false } },
     ],

@@ -94,7 +94,9 @@ function fewSeries(parameters: URLSearchParams): string {
   return answer({ resultType: 'columns', result: series(8, (i) => ({ column: column(i) })) })
 }
 
-describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${missing})`}`, () => {
+const skipped = missing || (isBench || process.env['LONG'] === '1' ? '' : 'skipped unless LONG=1: it measures time')
+
+describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${skipped})`}`, () => {
   let browser: Browser
   let server: Server
   let url = ''

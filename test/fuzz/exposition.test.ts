@@ -116,8 +116,8 @@ it.each(['text', 'openmetrics', 'protobuf'] as const)('%s', (format) => {
     }
     if (format === 'openmetrics') for (const problem of checkOpenMetrics(body)) expect(problem.line).toBeGreaterThan(0)
   }
-  expect(good).toBeGreaterThan(100)
-  expect(refused).toBeGreaterThan(100)
+  expect(good).toBeGreaterThan(25)
+  expect(refused).toBeGreaterThan(25)
 })
 
 it('labels straight from a line are those that strings would have given', () => {
@@ -146,8 +146,8 @@ it('labels straight from a line are those that strings would have given', () => 
       }
     }
   }
-  expect(direct).toBeGreaterThan(1000)
-  expect(left).toBeGreaterThan(100)
+  expect(direct).toBeGreaterThan(250)
+  expect(left).toBeGreaterThan(25)
 })
 
 it('a target that changes under the layout', () => {

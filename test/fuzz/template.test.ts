@@ -47,5 +47,5 @@ it('never throws', async () => {
     }),
     { numRuns: roundsOf(3000) },
   )
-  expect(expanded).toBeGreaterThan(100)
+  expect(expanded).toBeGreaterThan(25)
 })

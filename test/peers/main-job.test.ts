@@ -171,8 +171,9 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
       ['query', 'instant', '--time=noon', server.url, 'up'],
       ['query', 'range', '--start=5', '--end=4', server.url, 'up'],
     ]
-    for (const command of commands) {
-      for (const format of ['promql', 'json']) {
+    const formats = ['promql', 'json']
+    for (const [i, command] of commands.entries()) {
+      for (const format of long ? formats : [formats[i % 2]]) {
         const args = ['query', '-o', format, ...command.slice(1)]
         const theirs = spawnSync('promtool', args, { encoding: 'utf8' })
         const ours = spawnSync(node, [program, 'tool', ...args], { encoding: 'utf8' })

@@ -109,7 +109,7 @@ it('cuts a window again when its time really comes', { timeout }, async () => {
   await one.check()
 })
 
-const seeds = process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [1, 2, 3]
+const seeds = process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [1]
 it.each(seeds)('loses nothing when jumps meet unfinished cuts, deletions and crashes: seed %i', { timeout }, async (seed) => {
   const rng = seededRng(seed)
   const pick = (list) => list[Math.floor(rng.next() * list.length)]

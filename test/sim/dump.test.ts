@@ -20,8 +20,8 @@ const worlds: readonly (readonly [name: string, options: WorldOptions, seed: num
   ['with late samples', { ...small, outOfOrderTimeWindowMs: 500_000, samplesPerChunk: 20 }, 2],
   ['with series that end and return', { ...small, staleSeriesCompactionThreshold: 0.2 }, 3],
 ]
-/** Without LONG=1, only every third state of the disk is read. */
-const stride = process.env['LONG'] === '1' ? 1 : 3
+/** Without LONG=1, only every seventh state of the disk is read. */
+const stride = process.env['LONG'] === '1' ? 1 : 7
 const identity = (bytes: Uint8Array): Uint8Array => bytes
 
 type Read = Readonly<{ samples: Map<string, Map<number, number>>; damages: readonly string[] }>

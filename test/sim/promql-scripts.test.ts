@@ -43,7 +43,7 @@ async function hive(write: Write) {
 
 describe.each([
   ['after a restart', restarted('stop', 1)],
-  ['after a crash, with two workers', restarted('crash', 2)],
+  ...(process.env['LONG'] === '1' ? [['after a crash, with two workers', restarted('crash', 2)]] : []),
   ['on a hive', hive],
 ])('promqltest scripts %s', (_, open) => {
   for (const { name, path, options } of [...ownScripts, ...upstreamScripts]) {

@@ -20,7 +20,8 @@ livesAndCrashes('keeps what was acknowledged and invents nothing', seeds, {
 })
 
 // found by the hundred seeds: a replay cuts at once what the life before had not cut yet when the deletion came
-it.each([[103, 2], [99, 18]])('a deletion meets the cut of series that have ended, seed %i', { timeout: 600_000 }, async (seed, rounds) => {
+const regressions = process.env['LONG'] === '1' ? [[103, 2], [99, 18]] : [[103, 2]] // prettier-ignore
+it.each(regressions)('a deletion meets the cut of series that have ended, seed %i', { timeout: 600_000 }, async (seed, rounds) => {
   const done = await crashEverywhere(seed, { rounds, shards: 2 })
   expect(done['cuts of stale series']).toBeGreaterThan(0)
   expect(done.deletions).toBeGreaterThan(0)

@@ -15,17 +15,17 @@ export function seedOf(usual: number): number {
   return Number(process.env['SEED'] ?? (seconds > 0 ? Date.now() % 1e9 : usual))
 }
 
-/** For tests that count their rounds themselves: these, four times as many with LONG=1, or as many as take about FUZZ seconds. */
-export function roundsOf(few: number): number {
-  return seconds > 0 ? seconds * 2_000 : process.env['LONG'] === '1' ? few * 4 : few
+/** A quarter of the rounds, four times as many with LONG=1, or as many as take about FUZZ seconds. */
+export function roundsOf(rounds: number): number {
+  return seconds > 0 ? seconds * 2_000 : process.env['LONG'] === '1' ? rounds * 4 : Math.ceil(rounds / 4)
 }
 
-/** Runs `round` with as many seeds as `rounds` says, or for FUZZ seconds. */
+/** Runs `round` with as many seeds as `roundsOf` says, or for FUZZ seconds. */
 export function fuzz(name: string, rounds: number, round: (rng: Rng) => void | Promise<void>): void {
   it(name, { timeout: seconds * 1_000 + 60_000 }, async () => {
     const given = process.env['SEED']
     const first = seedOf(1)
-    const last = seconds > 0 ? Infinity : given !== undefined ? first : first + rounds - 1
+    const last = seconds > 0 ? Infinity : given !== undefined ? first : first + roundsOf(rounds) - 1
     const endMs = performance.now() + seconds * 1_000
     for (let seed = first; seed <= last && (seconds === 0 || performance.now() < endMs); seed++) {
       const startMs = performance.now()

@@ -1,4 +1,5 @@
 import type { Reporter, TestModule } from 'vitest/node'
+import { longTests } from './long-tests.ts'
 
 /** Closes a run with what was skipped and why it was (the test's own words), and one plain line: `N passed, N failed, N skipped`. */
 export default class SummaryReporter implements Reporter {
@@ -20,6 +21,8 @@ export default class SummaryReporter implements Reporter {
       if (module.errors().length > 0) failed++
     }
     for (const line of skipped) console.log(line)
+    if (process.argv.includes('--project=!long'))
+      for (const [files, reason] of Object.entries(longTests)) console.log(`not run  ${files} (npm run test:long): ${reason}`)
     console.log(`${passed} passed, ${failed} failed, ${skipped.length} skipped`)
   }
 }

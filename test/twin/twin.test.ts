@@ -27,14 +27,14 @@ const common = {
   programs: { current, released: released || current },
 }
 
-const short = { ...common, seed: 1, size: { series: 5000, samples: 200_000, hours: 24 }, drawn: 2, liveEvents: ['restart'] }
+const short = { ...common, seed: 1, size: { series: 5000, samples: 150_000, hours: 24 }, drawn: 2, isThorough: false, liveEvents: [] }
 
 function drawnPlan(seed: number) {
   const rng = seededRng(seed).fork().fork()
   const series = Number(env['TWIN_SERIES'] ?? Math.round(5000 * 40 ** (rng.next() ** 2)))
   const size = { series, samples: 400_000 + series * 10, hours: 24 + 2 * rng.below(5) }
   const liveEvents = [['restart'], ['kill'], ['join', 'drain'], ['restore']][rng.below(4)]
-  return { ...common, seed, size, drawn: 4, liveEvents }
+  return { ...common, seed, size, drawn: 4, isThorough: true, liveEvents }
 }
 
 const first = Number(env['TWIN_SEED'] ?? Math.floor(Date.now() / 1000))

@@ -19,13 +19,15 @@ export type Plan = Readonly<{
   programs: Programs
   /** Number of random questions of each kind after each event. */
   drawn: number
+  /** Whether the history includes a restore from a snapshot and a second deletion. */
+  isThorough: boolean
   /** Events while targets are scraped. */
   liveEvents: readonly Event[]
 }>
 export type Outcome = { judged: number; notJudged: number; samples: number; failures: Map<string, string[]>; logs: Map<string, string> }
 
-/** The part of the history that is written before each round of events. Blocks are not merged before its second half. */
-const writtenShares = [0.35, 0.6, 0.73, 0.86, 1]
+/** The part of the history that is written before each round of events but the last. Blocks are not merged before its second half. */
+const writtenShares = [0.35, 0.6, 0.73, 0.86]
 /** Scrapes, rules and the hand-over of both in a hive take some seconds. */
 const liveWaitMs = 60_000
 
@@ -92,11 +94,11 @@ class Twin {
     const rounds = [
       ['deletion', early],
       ['compaction', 'join', 'upload'],
-      ...shuffled(rng, [['restore'], ['deletion']]),
+      ...(this.#plan.isThorough ? shuffled(rng, [['restore'], ['deletion']]) : []),
       ['drain', 'upload', late],
     ]
     for (const [i, events] of rounds.entries()) {
-      await this.#write(history.startMs + (history.endMs - history.startMs) * writtenShares[i])
+      await this.#write(history.startMs + (history.endMs - history.startMs) * (i === rounds.length - 1 ? 1 : writtenShares[i]))
       await this.#apply(events)
       await this.#ask(this.#historyQuestions())
     }

@@ -46,11 +46,15 @@ export async function startMinio({ region = '', tls = false } = {}): Promise<Min
   )
   const options = { ...defaultHttpClientOptions, tls: { ...defaultTlsOptions, insecureSkipVerify: true } }
   const client = nodeHttp({ environment: {}, userAgent: 'test' }).client(options)
-  await until('minio answers', async () => {
-    if (server.ended) throw new Error(server.log)
-    const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}/minio/health/cluster`
-    return (await client.request({ method: 'GET', url, timeoutMs: 5_000, bodyBytesMax: 0 }).catch(() => null))?.status === 200
-  })
+  await until(
+    'minio answers',
+    async () => {
+      if (server.ended) throw new Error(server.log)
+      const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}/minio/health/cluster`
+      return (await client.request({ method: 'GET', url, timeoutMs: 5_000, bodyBytesMax: 0 }).catch(() => null))?.status === 200
+    },
+    50_000,
+  )
   await client.close()
   return {
     endpoint: `127.0.0.1:${port}`,

@@ -122,7 +122,7 @@ describe('damage', () => {
   }
 
   it('anywhere but in the last batch is told, never read as data, and costs only the records it hit', async () => {
-    for (let seed = 1; seed <= 120; seed++) {
+    for (let seed = 1; seed <= (process.env['LONG'] === '1' ? 120 : 20); seed++) {
       const rng = seededRng(seed)
       const { disk, acknowledged } = await filled(rng, 120)
       const names = disk.list('/wal')

@@ -1,0 +1,7 @@
+// Test files that `npm run test:long` runs and `npm test` does not, each with the reason.
+export const longTests = {
+  'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
+  'test/sim/soak.test.ts': 'a day of samples',
+  'test/e2e/{hive,native-histograms}.test.ts': 'the twin test covers these events',
+  'test/e2e/hive-{history,losses,other-nats}.test.ts': 'test/sim covers these faults',
+}
