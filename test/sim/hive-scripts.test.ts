@@ -21,14 +21,14 @@ describe('the language', () => {
   it('reports expectations that are not met', async () => {
     const script = `start a b c
       expect a warns; expect members a b; expect pages of h0: firing; advance 1s
-      crash a b; advance 8s; expect c answers in full; expect a answers in full; advance 3s; crash c; advance 6s; expect writes succeed
+      crash a b; advance 1s; expect c answers in full; expect a answers in full; advance 10s; crash c; advance 6s; expect writes succeed
       start a b; start c; advance 15s`
     expect((await brokenBy(parseScript(script))).map((line) => line.replace(/client .*/, 'client …'))).toEqual([
       'expect a warns, at 15: found complete',
       'expect members a b, at 15: found a b c',
       'expect pages of h0: firing, at 15: found none',
-      'expect c answers in full, at 24: found partial',
-      'expect a answers in full, at 24: found not running',
+      'expect c answers in full, at 17: found partial',
+      'expect a answers in full, at 17: found not running',
       'expect writes succeed, at 33: no recent ack for client …',
     ])
   })
