@@ -1,5 +1,15 @@
-// The rights that an access file grants.
+// The rights that an access file grants, and the response of /api/promhive/caller.
 
 /** `admin` includes the others. */
 export const rights = ['read', 'write', 'silence', 'admin'] as const
 export type Right = (typeof rights)[number]
+
+/** How a caller was identified. `anonymous`: the request has no credentials. */
+export type Credential = 'token' | 'password' | 'proxy' | 'anonymous'
+
+export type CallerData = Readonly<{
+  /** '' for an anonymous caller. */
+  name: string
+  credential: Credential
+  rights: readonly Right[]
+}>

@@ -11,6 +11,7 @@ export const errorCodes = {
   QUERY_LIMIT: { status: 422, api: 'execution' },
   QUERY_COST_LIMIT: { status: 422, api: 'cost_limit' },
   CONFIG_INVALID: { status: 500, api: 'internal' },
+  FORBIDDEN: { status: 403, api: 'forbidden' },
   NOT_FOUND: { status: 404, api: 'not_found' },
   TOO_LARGE: { status: 413, api: 'bad_data' },
   UNAVAILABLE: { status: 503, api: 'unavailable' },

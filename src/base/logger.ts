@@ -7,8 +7,8 @@ export interface Logger {
   info(fields: Readonly<Record<string, unknown>>, message: string): void
   warn(fields: Readonly<Record<string, unknown>>, message: string): void
   error(fields: Readonly<Record<string, unknown>>, message: string): void
-  /** A logger that adds these fields to every line. */
-  child(fields: Readonly<Record<string, unknown>>): Logger
+  /** A logger that adds these fields to every line. With `ignoresLevel`, it writes all lines whatever the log level is. */
+  child(fields: Readonly<Record<string, unknown>>, options?: Readonly<{ ignoresLevel: boolean }>): Logger
 }
 
 /** Ignores all lines. */

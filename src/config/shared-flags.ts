@@ -3,6 +3,7 @@ import { bool, choice, text } from './flag-table.ts'
 
 export const webConfigFileFlag = {
   'web.config.file': text('', '[EXPERIMENTAL] File that configures TLS and users of the web server.'),
+  'web.access.file': text('', 'File that grants rights to users, groups and tokens. Empty: all users may do everything.'),
 }
 export const webSystemdSocketFlag = {
   'web.systemd-socket': bool('Listen on the sockets that systemd passes, instead of --web.listen-address.'),

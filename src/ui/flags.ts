@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { serves } from './address.ts'
 import { againMs, ask, isPassing } from './api.ts'
+import { caller, may } from './caller.ts'
 
 export type Flags = Readonly<Record<string, string>>
 
@@ -40,7 +41,8 @@ export const showsAlertmanager = (found: Flags | null): boolean =>
   hasAlertmanager(found) && ['', found?.['web.config.file']].includes(found?.['alertmanager.web.config.file'])
 
 /** Whether the server accepts orders such as "scrape now" from this page. */
-export const takesOrders = (found: Flags | null): boolean => found?.['web.enable-admin-api'] === 'true'
+export const takesOrders = (found: Flags | null): boolean => found?.['web.enable-admin-api'] === 'true' && may('admin')
 
 /** Whether silences can be created in the Alertmanager inside the server. */
-export const setsSilences = (found: Flags | null): boolean => showsAlertmanager(found) && takesOrders(found)
+export const setsSilences = (found: Flags | null): boolean =>
+  showsAlertmanager(found) && (caller === null ? takesOrders(found) : may('silence'))

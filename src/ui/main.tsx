@@ -3,10 +3,12 @@ import { Fragment, render, type ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, goTo, serves, useAddress } from './address.ts'
+import { caller, may } from './caller.ts'
 import { useClockOffset } from './clock.ts'
 import { hasAlertmanager, hasHistory, isHive, showsAlertmanager, useFlags } from './flags.ts'
 import { useKeyboard } from './keyboard.ts'
 import { loadPage, pages } from './pages.ts'
+import { Account } from './parts/account.tsx'
 import { useAway } from './parts/away.ts'
 import { Counts, useCounts } from './parts/counts.tsx'
 import { Notices } from './parts/notices.tsx'
@@ -85,6 +87,7 @@ function App() {
           <Button onClick={openHelp} title="Preferences and keys" aria-label={`Preferences and keys; times are in ${zoneText()}`}>
             {zoneText()}
           </Button>
+          <Account />
         </span>
       </header>
       <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
@@ -171,6 +174,22 @@ function More({ links, name }: { links: readonly Link[]; name: string }) {
   )
 }
 
+function NoAccess() {
+  return (
+    <>
+      <header>
+        <strong>Promhive</strong>
+        <span class="tools">
+          <Account />
+        </span>
+      </header>
+      <main>
+        <p class="empty">You are signed in as {caller?.name}, but may not read here. Ask an administrator for a grant.</p>
+      </main>
+    </>
+  )
+}
+
 const minuteMs = 60_000
 
 function WrongClock() {
@@ -186,4 +205,4 @@ function WrongClock() {
 applyTheme()
 followOldLink()
 addEventListener('hashchange', followOldLink)
-render(<App />, document.body)
+render(may('read') ? <App /> : <NoAccess />, document.body)

@@ -39,6 +39,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'src/notifier',
     'src/alerting',
     'src/discovery',
+    'protocols/http',
   ],
   // libraries for other programs: the metrics, and what is exported of them
   'src/client': ['src/base', 'src/model', 'protocols'],

@@ -11,8 +11,8 @@ export function pageRoutes(application: AssetsBackend | null): Route[] {
       ...get,
       path: `/${name}`,
       right: 'login',
-      handler: async () =>
-        (await applicationPage(application, 'alertmanager.html')) ??
+      handler: async ({ caller }) =>
+        (await applicationPage(application, 'alertmanager.html', caller)) ??
         plain(200, 'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n'),
     })),
     // the path of Alertmanager's newer pages

@@ -73,7 +73,7 @@ export function wrongType(name: string, type: string, value: string, where = 'bo
 export function problemResponse(thrown: unknown): ApiResponse | null {
   if (thrown instanceof RequestProblem) return json({ code: thrown.code, message: thrown.message }, thrown.status)
   if (!(thrown instanceof PromhiveError)) return null
-  const status = { BAD_REQUEST: 400, NOT_FOUND: 404, TOO_LARGE: 413, UNAVAILABLE: 503 }[thrown.code as string] ?? 500
+  const status = { BAD_REQUEST: 400, FORBIDDEN: 403, NOT_FOUND: 404, TOO_LARGE: 413, UNAVAILABLE: 503 }[thrown.code as string] ?? 500
   return json(messageOf(thrown), status)
 }
 

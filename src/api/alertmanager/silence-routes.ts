@@ -1,5 +1,5 @@
 // /api/v2/silences and /api/v2/silence/{id}. Source: alertmanager api/v2/api.go, api/v2/compat.go, openapi.yaml.
-import { isLabelName } from '../../alerting/matching/matchers.ts'
+import { isLabelName, printMatchers } from '../../alerting/matching/matchers.ts'
 import { silenceState, type Silence, type SilenceDraft, type SilenceState } from '../../alerting/shared-state.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsToObject, quote } from '../../model/labels.ts'
@@ -27,7 +27,15 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       path: '/api/v2/silences',
       right: 'silence',
       ownBody: true,
-      handler: async ({ raw }) => json({ silenceID: await silences.set(readSilence(await readJson(raw, 'silence'), backend)) }),
+      handler: async ({ raw, caller, audited }) => {
+        const draft = readSilence(await readJson(raw, 'silence'), backend)
+        audited['matchers'] = printMatchers(draft.matcherSets[0]!)
+        if (draft.id !== '') audited['replaces'] = draft.id
+        // A client can write any name into the request, so the authenticated name replaces it.
+        const silenceID = await silences.set({ ...draft, createdBy: caller === null ? draft.createdBy : caller.name || 'anonymous' })
+        audited['silence'] = silenceID
+        return json({ silenceID })
+      },
     },
     {
       methods: ['GET'],

@@ -1,7 +1,7 @@
 // The Fastify application of a program. Hooks run in this order, and each may send the response instead of the handler:
 //
 //   all requests   web configuration (rate limit, headers, users) ─▶ redirect of unclean paths
-//   routes         metrics and tracing ─▶ CORS and CSRF ─▶ readiness ─▶ handler ─▶ compression      (routes-plugin.ts)
+//   routes         metrics and tracing ─▶ CORS and CSRF ─▶ caller ─▶ readiness ─▶ right ─▶ handler ─▶ compression  (routes-plugin.ts)
 //
 // Hooks find the properties of a route in `request.routeOptions.config`.
 import type { IncomingMessage } from 'node:http'

@@ -1,4 +1,5 @@
 // Serves the web application in every program: one page for all paths of the application, and its files.
+import type { Caller } from './access/caller.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 import { escapeHtml } from './escape-html.ts'
 
@@ -18,17 +19,27 @@ export const wellKnownFiles = ['/favicon.svg', '/favicon.ico', '/manifest.json']
 /**
  * Null if the application is not built.
  * @param page `index.html`, or `alertmanager.html` for the pages of an Alertmanager.
+ * @param caller is written into the page, which then hides what the caller may not do.
  * @param title the configured title of the pages; '' for the application's own name.
  * @param consoles the path of the index of console templates, relative to the pages; '' if there is none.
  */
-export async function applicationPage(assets: AssetsBackend | null, page: string, title = '', consoles = ''): Promise<ApiResponse | null> {
+export async function applicationPage(
+  assets: AssetsBackend | null,
+  page: string,
+  caller: Caller | null,
+  title = '',
+  consoles = '',
+): Promise<ApiResponse | null> {
   const found = (await assets?.find(page)) ?? null
   if (found === null) return null
   const text = new TextDecoder().decode(found.bytes)
   const named = title === '' ? text : text.replace(/<title>[^<]*/, () => `<title>${escapeHtml(title)}`)
-  const body = consoles === '' ? named : named.replace('<html ', `<html data-consoles="${escapeHtml(consoles)}" `)
+  const data = (name: string, value: string): string => (value === '' ? '' : `data-${name}="${escapeHtml(value)}" `)
+  const attributes = data('consoles', consoles) + data('caller', caller === null ? '' : JSON.stringify(caller.data()))
+  const body = named.replace('<html ', () => `<html ${attributes}`)
   // the page contains the names of its scripts, which change with their content, so it must not be cached across an update
-  return { status: 200, contentType: found.contentType, body, headers: { 'Content-Security-Policy': policy, 'Cache-Control': 'no-cache' } }
+  const headers = { 'Content-Security-Policy': policy, 'Cache-Control': caller === null ? 'no-cache' : 'no-store' }
+  return { status: 200, contentType: found.contentType, body, headers }
 }
 
 /** @param encodings that the client accepts: files were compressed during the build. */

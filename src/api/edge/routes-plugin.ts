@@ -9,12 +9,15 @@ import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { releasePages } from '../../base/shared-pages.ts'
 import type { Span, Tracer } from '../../base/span.ts'
+import { Caller } from './access/caller.ts'
+import { demandRight, type AccessGuard } from './access/guard.ts'
+import { loginRoutes } from './access/login-routes.ts'
 import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
 import { failure, type ApiResponse } from './envelope.ts'
 import { Form, readForm } from './form.ts'
 import { byteLength, compress, send } from './responder.ts'
 import type { ResponseMemory } from './response-memory.ts'
-import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Observer, type Route, type Surface } from './routes.ts'
+import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Observer, type Route, type Streaming, type Surface } from './routes.ts'
 
 declare module 'fastify' {
   /** All properties of the route, with the defaults of `label`, `api` and `compress` filled in. Empty if no route matches. */
@@ -26,6 +29,7 @@ declare module 'fastify' {
   interface FastifyRequest {
     cancellation: Cancel
     span: Span | null
+    caller: Caller | null
   }
   interface FastifyReply {
     /** The size of the body after compression. */
@@ -33,13 +37,23 @@ declare module 'fastify' {
   }
 }
 
-export type RouteDependencies = Readonly<{ clock: EdgeClock; logger: Logger; tracer?: Tracer; memory: ResponseMemory }>
+export type RouteDependencies = Readonly<{
+  clock: EdgeClock
+  logger: Logger
+  tracer?: Tracer
+  memory: ResponseMemory
+  /** Null without an access file. */
+  access: AccessGuard | null
+}>
 type Options = Readonly<{ surface: Surface; dependencies: RouteDependencies }>
 
 export async function routesPlugin(app: FastifyInstance, { surface, dependencies }: Options): Promise<void> {
   const prefix = prefixOf(surface)
+  const { access } = dependencies
   observeRequests(app, dependencies)
   checkOrigins(app, new CrossOriginPolicy(surface))
+  app.decorateRequest('caller', null)
+  if (access !== null) identifyCallers(app, access)
   app.addHook('onRequest', (request, reply, next) => {
     const response = surface.unavailable?.(request.routeOptions.config) ?? null
     if (response === null) next()
@@ -57,7 +71,8 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
   }
-  for (const route of surface.routes) add(route, prefix.replaceAll(':', '::') + route.path)
+  for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
+    add(route, prefix.replaceAll(':', '::') + route.path)
   for (const route of surface.grpc ?? []) add(route, route.path, { protocol: 'grpc' })
   for (const options of unique.values()) app.route(options)
 }
@@ -102,14 +117,48 @@ function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
   })
 }
 
+/** Rejects requests with missing or wrong credentials before their bodies are read. */
+function identifyCallers(app: FastifyInstance, access: AccessGuard): void {
+  app.addHook('onRequest', (request, reply, next) => {
+    const route = request.routeOptions.config as Route
+    if (route.right === 'none') return next()
+    const finish = (identified: Caller | ApiResponse): void => {
+      if (!(identified instanceof Caller)) return send(reply, identified)
+      request.caller = identified
+      next()
+    }
+    const identified = access.identify(request.raw, route)
+    if (identified instanceof Promise) void identified.then(finish)
+    else finish(identified)
+  })
+}
+
+/** Calls the handler if the caller has the route's right, and writes changes to the audit log. */
+async function authorized(route: Route, request: ApiRequest, caller: Caller, access: AccessGuard): Promise<ApiResponse | Streaming> {
+  const details = () => {
+    const parameters = JSON.stringify(request.form.entries())
+    return { ...(parameters !== '{}' && { parameters }), ...request.audited }
+  }
+  try {
+    demandRight(caller, route)
+    const response = await route.handler(request)
+    access.audit(request.raw, route, caller, typeof response === 'function' ? 200 : response.status, details)
+    return response
+  } catch (thrown) {
+    access.audit(request.raw, route, caller, thrown, details)
+    throw thrown
+  }
+}
+
 /** Calls the handler of a route and sends its response. */
-async function serve(route: Route, prefix: string, { logger, memory }: RouteDependencies, request: FastifyRequest, reply: FastifyReply) {
-  const { raw, method, cancellation } = request
+async function serve(route: Route, prefix: string, dependencies: RouteDependencies, request: FastifyRequest, reply: FastifyReply) {
+  const { logger, memory, access } = dependencies
+  const { raw, method, cancellation, caller } = request
   const { path, query } = splitUrl(request.url)
   const form = new Form()
   if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) form.add(query)
   else await readForm(raw, form, query)
-  const response = await route.handler({
+  const apiRequest: ApiRequest = {
     method,
     path: path.slice(prefix.length),
     query,
@@ -120,13 +169,16 @@ async function serve(route: Route, prefix: string, { logger, memory }: RouteDepe
       return Array.isArray(value) ? value.join(', ') : (value ?? '')
     },
     remoteAddress: raw.socket.remoteAddress ?? '',
+    caller,
+    audited: {},
     cancellation,
     get signal() {
       return signalOf(cancellation)
     },
     span: request.span,
     raw,
-  })
+  }
+  const response = await (access === null || caller === null ? route.handler(apiRequest) : authorized(route, apiRequest, caller, access))
   const isClosed = cancellation.aborted || reply.raw.destroyed
   if (typeof response === 'function') {
     try {

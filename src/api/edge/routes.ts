@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Right } from '../../../protocols/http/caller.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Span } from '../../base/span.ts'
+import type { Caller } from './access/caller.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Form } from './form.ts'
 
@@ -68,6 +69,10 @@ export type ApiRequest = Readonly<{
   form: Form
   header: (name: string) => string
   remoteAddress: string
+  /** Null without an access file, and on routes that are open to everybody. */
+  caller: Caller | null
+  /** Fields that the handler adds to the request's line in the audit log. */
+  audited: Record<string, string>
   /** Is cancelled when the client disconnects. */
   cancellation: Cancellation
   /** Like `cancellation`, as an AbortSignal, which is created on first use. */

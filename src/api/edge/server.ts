@@ -13,6 +13,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/span.ts'
 import { noteWork } from '../../base/work.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
+import type { AccessSource } from './access/options.ts'
 import { ResponseMemory } from './response-memory.ts'
 import { takeBareLines } from './bare-lines.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
@@ -49,6 +50,8 @@ export type EdgeTools = Readonly<{
   tracer?: Tracer
   connections?: ListenerCounts
   peers?: PeerEndpoint
+  /** --web.access.file. Without it, every caller that the web configuration admits may do everything. */
+  access?: AccessSource | null
 }>
 
 export interface Api {
@@ -75,11 +78,13 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const { clock, logger } = tools
   const file = options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
   const closing = new AbortController()
-  const guard = new WebGuard(file, clock, logger, new Set(options.openPaths))
+  const source = tools.access ?? null
+  const guard = new WebGuard(file, clock, logger, source === null ? new Set(options.openPaths) : 'all')
   const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
   // Imported here, so that programs that use `promhive/exporter` with their own server do not load Fastify.
   const { buildApp } = await import('./app.ts')
-  const app = await buildApp(surfaceOf(closing.signal), { ...tools, guard, memory })
+  const access = source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, web: guard, clock, logger })
+  const app = await buildApp(surfaceOf(closing.signal), { ...tools, guard, memory, access })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {

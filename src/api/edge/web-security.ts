@@ -155,7 +155,8 @@ export class WebGuard {
   readonly #file: WebConfigFile | null
   readonly #logger: Logger
   readonly #clock: EdgeClock
-  readonly #openPaths: ReadonlySet<string>
+  readonly #openPaths: ReadonlySet<string> | 'all'
+  #users: WebOptions['users'] = {}
   #key: Uint8Array | null = null
   readonly #verdicts = new Map<string, boolean>()
   /** Runs one comparison at a time, because each uses most of a core. */
@@ -164,7 +165,8 @@ export class WebGuard {
   #tokens = -1
   #filledAtMs = 0
 
-  constructor(file: WebConfigFile | null, clock: EdgeClock, logger: Logger, openPaths: ReadonlySet<string>) {
+  /** @param openPaths where `check` demands no password; `all` if an access file decides this instead. */
+  constructor(file: WebConfigFile | null, clock: EdgeClock, logger: Logger, openPaths: ReadonlySet<string> | 'all') {
     this.#file = file
     this.#openPaths = openPaths
     this.#clock = clock
@@ -181,24 +183,25 @@ export class WebGuard {
       this.#logger.error({ err: messageOf(thrown) }, 'Unable to parse configuration')
       return plainError(500, 'Internal Server Error')
     }
+    this.#users = options.users
     if (!this.#admit(options)) return plainError(429, 'Too Many Requests')
     for (const [name, value] of Object.entries(options.headers)) response.setHeader(name, value)
-    if (Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? '')) return null
-    const verdict = this.#verdict(options, request.headers.authorization ?? '')
+    if (this.#openPaths === 'all' || Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? '')) return null
+    const given = basicCredentials(request.headers.authorization ?? '')
+    const verdict = given !== null && this.checkPassword(given.user, given.password)
     return typeof verdict === 'boolean' ? rejectionOf(verdict) : verdict.then(rejectionOf)
   }
 
+  /** Whether the web configuration had this user at the last `check`. */
+  hasUser(user: string): boolean {
+    return Object.hasOwn(this.#users, user)
+  }
+
   /** Whether a password is correct; returned synchronously if it is cached. Null if too many checks are waiting. */
-  #verdict(options: WebOptions, header: string): boolean | Promise<boolean | null> {
-    const given = /^basic +([A-Za-z0-9+/=_-]+) *$/i.exec(header)
-    if (given === null) return false
-    const text = Buffer.from(given[1]!, 'base64').toString('utf8')
-    const at = text.indexOf(':')
-    if (at < 0) return false
-    const user = text.slice(0, at)
-    const password = text.slice(at + 1)
-    const known = Object.hasOwn(options.users, user)
-    const hash = known ? options.users[user]! : nobodyHash
+  checkPassword(user: string, password: string): boolean | Promise<boolean | null> {
+    if (Object.keys(this.#users).length === 0) return false
+    const known = this.hasUser(user)
+    const hash = known ? this.#users[user]! : nobodyHash
     const entry = createHmac('sha256', (this.#key ??= randomBytes(32)))
       .update(JSON.stringify([user, hash, password]))
       .digest('base64')
@@ -233,6 +236,15 @@ export class WebGuard {
     this.#tokens--
     return true
   }
+}
+
+/** Parses an Authorization header. Null if it is not of the scheme Basic, or invalid. */
+export function basicCredentials(header: string): Readonly<{ user: string; password: string }> | null {
+  const given = /^basic +([A-Za-z0-9+/=_-]+) *$/i.exec(header)
+  if (given === null) return null
+  const text = Buffer.from(given[1]!, 'base64').toString('utf8')
+  const at = text.indexOf(':')
+  return at < 0 ? null : { user: text.slice(0, at), password: text.slice(at + 1) }
 }
 
 /** bcrypt only uses the first 72 bytes. Go rejects longer passwords, so that different passwords are never treated as equal. */

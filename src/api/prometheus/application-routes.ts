@@ -66,9 +66,10 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       methods: ['GET'],
       path: '/api/promhive/queries',
       right: 'read',
-      handler: () => {
+      handler: ({ caller }) => {
         const { running, slowest } = queries.known()
-        const data: QueriesOfServer = { running: running.map(queryData), slowest: slowest.map(queryData), canStop: options.enableAdminApi }
+        const canStop = options.enableAdminApi && (caller?.may('admin') ?? true)
+        const data: QueriesOfServer = { running: running.map(queryData), slowest: slowest.map(queryData), canStop }
         return success(data)
       },
     },
@@ -102,8 +103,8 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       right,
       ...(ownBody && { ownBody }),
       handler: (request) => {
-        // permission to read the server does not include permission to silence alerts
-        if (!options.enableAdminApi)
+        // Permission to read the server does not include permission to silence alerts, unless an access file has granted it.
+        if (!options.enableAdminApi && (right !== 'silence' || request.caller === null))
           throw new PromhiveError(
             'UNAVAILABLE',
             'silences are set at the Alertmanager’s own address; start this server with --web.enable-admin-api to set them here as well',

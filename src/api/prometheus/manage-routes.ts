@@ -167,7 +167,7 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
       right: 'login',
       needsReady: false,
       compress: true,
-      handler: () => page(edge, externalPath),
+      handler: (request) => page(edge, request, externalPath),
     })),
     ...wellKnownFiles.map((path): Route => ({
       methods: get,
@@ -211,10 +211,10 @@ function escapeQuery(query: string): string {
     .replaceAll('"', '%22')
 }
 
-async function page({ backend, options }: Edge, externalPath: string): Promise<ApiResponse> {
+async function page({ backend, options }: Edge, { caller }: ApiRequest, externalPath: string): Promise<ApiResponse> {
   const title = options.pageTitle === defaultApiOptions.pageTitle ? '' : options.pageTitle
   return (
-    (await applicationPage(backend.ui, 'index.html', title, backend.consoles?.indexPath.slice(1))) ?? {
+    (await applicationPage(backend.ui, 'index.html', caller, title, backend.consoles?.indexPath.slice(1))) ?? {
       status: 200,
       contentType: 'text/html; charset=utf-8',
       body: landingPage(options.pageTitle, externalPath, backend.status.buildInfo()),

@@ -92,7 +92,7 @@ function prometheusSurface(edge: Edge): Surface {
   const errorResponse = (thrown: unknown, isApi: boolean): ApiResponse => {
     if (isApi) return failureOf(thrown, logger)
     if (!(thrown instanceof PromhiveError)) logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
-    return plainError(500, messageOf(thrown))
+    return plainError(thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN' ? 403 : 500, messageOf(thrown))
   }
   return {
     routes,

@@ -155,6 +155,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
 }
 
 function statusOf({ code }: PromhiveError): number {
+  if (code === 'FORBIDDEN') return 403
   return code === 'BAD_REQUEST' || code === 'DECODE' ? 400 : code === 'TOO_LARGE' ? 413 : 503
 }
 

@@ -75,6 +75,11 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkIsAlone(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
     loaded = loadConfiguration(settings)
+    if (settings.flags['web.access.file'] !== '') {
+      // A mistake in the file is reported before the storage is opened, which may take long
+      const { readAccessFile } = await import('../../server/access/access-file.ts')
+      readAccessFile(settings.flags['web.access.file'])
+    }
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history/open.ts')
       checkHistory(settings, loaded.config.global.externalLabels, nodeDisk())

@@ -98,6 +98,9 @@ function commands(io: ToolIo, ended: (code: number) => void): Command {
     "Converts values of the Helm chart kube-prometheus-stack to values of Promhive's chart, and lists those without a counterpart.",
     async (file: string) => (await import('./chart/chart-values.ts')).chartValues(file, io),
   )
+  verb(program, 'token <name>', 'Makes a token, and prints its line for the access file.', async (name: string) =>
+    (await import('./access.ts')).makeToken(name, io),
+  )
   debugCommands(group(program, 'debug', 'Fetches profiles and metrics of a server into debug.tar.gz.'), verb, io)
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)
@@ -138,6 +141,9 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
     (await import('./check/web-config.ts')).checkWebConfig(files, io),
+  )
+  verb(check, 'access <files...>', 'Checks files of --web.access.file.', async (files: string[]) =>
+    (await import('./access.ts')).checkAccess(files, io),
   )
   verb(check, 'metrics', 'Checks an exposition on standard input: `curl -s http://host:9100/metrics | promhive tool check metrics`.', async (flags: MetricsFlags) =>
     (await import('./check/metrics.ts')).checkMetrics(flags, io)) // prettier-ignore

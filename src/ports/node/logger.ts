@@ -91,8 +91,12 @@ class LineLogger implements RootLogger {
   setLevel(level: LogLevel): void {
     this.#threshold.level = logLevels.indexOf(level)
   }
-  child(fields: Readonly<Record<string, unknown>>): Logger {
-    return new LineLogger(this.#threshold, [...this.#bound, ...namedFields(fields)], this.#emit)
+  child(fields: Readonly<Record<string, unknown>>, options?: Readonly<{ ignoresLevel: boolean }>): Logger {
+    return new LineLogger(
+      options?.ignoresLevel === true ? { level: 0 } : this.#threshold,
+      [...this.#bound, ...namedFields(fields)],
+      this.#emit,
+    )
   }
   #line(level: LogLevel, fields: Readonly<Record<string, unknown>>, message: string): void {
     this.#emit(level, callSite(this[level]), message, [...this.#bound, ...namedFields(fields)])

@@ -30,7 +30,7 @@ export function embeddedAlertmanager(flags: ServeFlags, dataDirectory: string, l
     const texts = typeof value === 'number' ? [printGoDuration(value)] : typeof value === 'string' ? [value] : value
     return texts.map((text) => `--${name.slice('alertmanager.'.length)}=${text}`)
   })
-  const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
+  const parsed = parseAlertmanagerFlags([...own, `--web.access.file=${flags['web.access.file']}`], { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features), logger)
   return {

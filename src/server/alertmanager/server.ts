@@ -34,6 +34,7 @@ import { nodeRandom } from '../../ports/node/random.ts'
 import { nodeSockets } from '../../ports/node/sockets.ts'
 import { tracedHttp } from '../../tracing/traced-http.ts'
 import type { Tracing } from '../../tracing/tracing.ts'
+import { openAccess } from '../access/open.ts'
 import { webApplication } from '../assets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { nodeConfigFiles } from '../prometheus/config-files.ts'
@@ -101,6 +102,7 @@ export class AlertmanagerServer {
   async start(hostNotices?: Notices): Promise<void> {
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
+    const access = await openAccess(flags['web.access.file'], { clock, logger, metrics })
     const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#first
     const disk = nodeDisk()
     this.#open = await openAlertmanager(this.#settings, config, {
@@ -181,7 +183,7 @@ export class AlertmanagerServer {
           { ...edgeTools, metrics, gather: () => metrics.gather() },
           closing,
         ),
-      edgeTools,
+      { ...edgeTools, access },
     )
   }
 

@@ -9,6 +9,7 @@ import type { Logger } from '../../base/logger.ts'
 import { budgetMetrics } from '../../base/memory-budget.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { Api } from '../../api/edge/server.ts'
+import { openAccess } from '../access/open.ts'
 import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
 import { startApi } from '../../api/prometheus/prometheus-api.ts'
 import { Notifications, notices } from '../../api/prometheus/notifications.ts'
@@ -159,6 +160,7 @@ export class Server {
       metrics: this.#metrics,
       connections: listenerMetrics(this.#metrics),
       notifications: this.#notifications,
+      access: await openAccess(this.#settings.flags['web.access.file'], { clock: this.#clock, logger, metrics: this.#metrics }),
       ...(this.#deps.member !== null && { peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix) }),
     })
   }

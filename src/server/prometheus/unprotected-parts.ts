@@ -25,7 +25,8 @@ const parts = [
 export function unprotectedPartsCheck(flags: ServeFlags, notifications: Notifications, logger: Logger): (() => void) | null {
   const path = flags['web.config.file']
   const candidates = parts.filter(({ runs, flag }) => runs(flags) && flags[flag] !== path)
-  if (path === '' || candidates.length === 0) return null
+  // An access file applies to the embedded parts too.
+  if (path === '' || flags['web.access.file'] !== '' || candidates.length === 0) return null
   const serverFile = new WebConfigFile(path, webFiles)
   const checks = candidates.map(({ name, flag, risk }) => ({
     file: flags[flag] === '' ? null : new WebConfigFile(flags[flag], webFiles),

@@ -10,6 +10,7 @@ export function embeddedPushgateway(flags: ServeFlags, dataDirectory: string, lo
   const own = [
     ...flags['pushgateway.web.listen-address'].map((address) => `--web.listen-address=${address}`),
     `--web.config.file=${flags['pushgateway.web.config.file']}`,
+    `--web.access.file=${flags['web.access.file']}`,
     `--web.cors.origin=${flags['pushgateway.web.cors.origin']}`,
     `--persistence.file=${file}`,
     ...(flags['pushgateway.web.enable-admin-api'] ? ['--web.enable-admin-api'] : []),

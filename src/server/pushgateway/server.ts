@@ -7,6 +7,7 @@ import { pushgatewaySurface, type PushgatewayBackend } from '../../api/pushgatew
 import { pushgatewayFlagTexts, type PushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { Timer } from '../../ports/clock.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
+import { openAccess } from '../access/open.ts'
 import { absoluteExternalUrl } from '../external-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
@@ -51,6 +52,7 @@ export class PushgatewayServer {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
     const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
+    const access = await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger, metrics: this.#metrics })
     await this.#persistence?.open()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
     this.#api = await startEdge(
@@ -80,7 +82,7 @@ export class PushgatewayServer {
             gather: () => this.#metrics.gather(),
           },
         ),
-      edgeTools,
+      { ...edgeTools, access },
     )
     for (const { name, kind } of await this.#metrics.gather()) this.#ownTypes.set(name, kind.toUpperCase() as Uppercase<MetricKind>)
     this.#saveLater()

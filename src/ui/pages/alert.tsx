@@ -6,6 +6,7 @@ import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import { go, useAddress } from '../address.ts'
 import { alertsSelector, selectorOf } from '../alerts-of-alertmanager.ts'
 import { nowMs } from '../clock.ts'
+import { may } from '../caller.ts'
 import { setsSilences, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
@@ -93,7 +94,7 @@ function Actions({ labels, rule, runbook }: { labels: LabelSet; rule: AlertingRu
     <span class="links push">
       {isOwn && <Button onClick={() => setOpen(true)}>Silence</Button>}
       {isOpen && <SilenceDialog labels={labels} close={() => setOpen(false)} />}
-      {!isOwn && alertmanagers[0] !== undefined && (
+      {!isOwn && may('silence') && alertmanagers[0] !== undefined && (
         <a class="button" href={silenceLink(alertmanagers[0], labels)} rel="noopener noreferrer">
           Silence
         </a>

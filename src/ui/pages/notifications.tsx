@@ -7,6 +7,7 @@ import { serves, useAddress, useParameter } from '../address.ts'
 import { deliveries, fateOf, fates, lostMessages, regrouped, type Fate, type SentAlert, type SentGroup } from '../alerts-of-alertmanager.ts'
 import { nowMs } from '../clock.ts'
 import { smallest } from '../extremes.ts'
+import { may } from '../caller.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { alertmanagerPath } from '../where-alertmanagers-are.ts'
@@ -53,7 +54,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
   // the server evaluates filters with matchers, the browser searches words
   const matchers = /[=~]/.test(filter) ? readMatchers(filter) : null
   const flags = useFlags()
-  const takes = serves === 'alertmanager' || takesOrders(flags)
+  const takes = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
   const { answer, problem, again } = useApi<readonly SentGroup[]>(
     alertmanagerPath('api/v2/alerts/groups'),
     { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
@@ -247,7 +248,7 @@ function OneAlert({ alert, known, without }: { alert: SentAlert; known: Known; w
         {fate === 'silenced' ? (
           <a href={`silences?${new URLSearchParams({ id: alert.status.silencedBy[0]! }).toString()}`}>Its silence</a>
         ) : (
-          <a href={`silences?${new URLSearchParams({ new: '1', filter: matchersText(own) }).toString()}`}>Silence</a>
+          may('silence') && <a href={`silences?${new URLSearchParams({ new: '1', filter: matchersText(own) }).toString()}`}>Silence</a>
         )}
         {source !== null && (
           <a href={source} rel="noopener noreferrer">

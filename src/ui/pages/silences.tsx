@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../address.ts'
 import { tell } from '../api.ts'
 import type { SentAlert } from '../alerts-of-alertmanager.ts'
+import { may } from '../caller.ts'
 import { nowMs } from '../clock.ts'
 import { useApi } from '../load.ts'
 import { alertmanagerPath } from '../where-alertmanagers-are.ts'
@@ -61,7 +62,7 @@ export default function SilencesPage() {
       text: 'The silence has ended.',
       run: () => tell('POST', alertmanagerPath('api/v2/silences'), { ...draftOf(silence), startsAt: laterOf(silence.startsAt) }),
     })
-  if (parameters.has('new')) {
+  if (parameters.has('new') && may('silence')) {
     const edited = all.find((silence) => silence.id === id)
     if (id !== '' && answer === null) return <p class="hint">Loading …</p>
     return (
@@ -101,9 +102,11 @@ export default function SilencesPage() {
           waits={answer === null}
         />
         {id !== '' && <Button onClick={() => setId('')}>Show all</Button>}
-        <Button class="main push" onClick={() => go('silences', new URLSearchParams({ new: '1' }))}>
-          New silence
-        </Button>
+        {may('silence') && (
+          <Button class="main push" onClick={() => go('silences', new URLSearchParams({ new: '1' }))}>
+            New silence
+          </Button>
+        )}
       </div>
       <Problem text={problem || failure} waits={answer === null} />
       <div role="status">
@@ -149,8 +152,10 @@ function OneSilence({ silence, muted, expire }: { silence: Silence; muted: numbe
         {now === 'active' && muted !== undefined && (
           <span>{muted === 0 ? <State of="off">mutes nothing now</State> : `mutes ${muted} now`}</span>
         )}
-        <a href={`silences?${new URLSearchParams({ new: '1', id }).toString()}`}>{now === 'expired' ? 'Set again' : 'Edit'}</a>
-        {now !== 'expired' && (
+        {may('silence') && (
+          <a href={`silences?${new URLSearchParams({ new: '1', id }).toString()}`}>{now === 'expired' ? 'Set again' : 'Edit'}</a>
+        )}
+        {now !== 'expired' && may('silence') && (
           <Button class="link" onClick={expire}>
             End now
           </Button>

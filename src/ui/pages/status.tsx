@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
 import { tell } from '../api.ts'
+import { may } from '../caller.ts'
 import { useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { Button, Problem, State } from '../parts/elements.tsx'
@@ -65,7 +66,7 @@ function Queries() {
       <Problem text={failure} />
       {running.length === 0 && <p class="quiet">None now.</p>}
       <QueryList queries={running} stop={canStop ? stop : null} />
-      {running.length > 0 && !canStop && <p class="hint">With --web.enable-admin-api they can be stopped here.</p>}
+      {running.length > 0 && !canStop && may('admin') && <p class="hint">With --web.enable-admin-api they can be stopped here.</p>}
       {slowest.length > 0 && <h2>The slowest of the last hour</h2>}
       <QueryList queries={slowest} stop={null} />
     </>

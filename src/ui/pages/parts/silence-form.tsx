@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import { ask, tell } from '../../api.ts'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SentAlert } from '../../alerts-of-alertmanager.ts'
+import { caller } from '../../caller.ts'
 import { nowMs } from '../../clock.ts'
 import { draft, keepDraft } from '../../drafts.ts'
 import { alertmanagerPath } from '../../where-alertmanagers-are.ts'
@@ -35,7 +36,9 @@ export function SilenceForm({
     const leftMs = edited === null ? 0 : Date.parse(edited.endsAt) - nowMs()
     return leftMs <= 0 ? '2h' : `${Math.ceil(leftMs / 60_000)}m`
   })
-  const [author, setAuthor] = useState(() => edited?.createdBy ?? remembered('author') ?? '')
+  const [author, setAuthor] = useState(() =>
+    caller === null ? (edited?.createdBy ?? remembered('author') ?? '') : caller.name || 'anonymous',
+  )
   const [why, setWhy] = useState(before.why ?? edited?.comment ?? comment)
   useEffect(() => keepDraft(draftKey, JSON.stringify({ text, why })), [text, why])
   const leave = (made: string): void => {
@@ -108,7 +111,12 @@ export function SilenceForm({
       </div>
       <label>
         Your name
-        <input value={author} autocomplete="username" onInput={(event) => setAuthor(event.currentTarget.value)} />
+        <input
+          value={author}
+          readOnly={caller !== null}
+          autocomplete="username"
+          onInput={(event) => setAuthor(event.currentTarget.value)}
+        />
       </label>
       <label>
         Why

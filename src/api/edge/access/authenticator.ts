@@ -1,0 +1,91 @@
+// Identifies the caller of a request under one version of the access file. The first kind of credentials that the request has decides:
+//
+//   headers of a trusted proxy ─▶ Authorization (token or password) ─▶ anonymous
+//
+// The proxy comes first, because it may pass on an Authorization header that was meant for itself.
+import { hash } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
+import type { Logger } from '../../../base/logger.ts'
+import { plainError, type ApiResponse } from '../envelope.ts'
+import { basicCredentials, type WebGuard } from '../web-security.ts'
+import { Caller } from './caller.ts'
+import type { FailedLogins } from './failed-logins.ts'
+import type { AccessOptions } from './options.ts'
+import { TrustedProxy } from './trusted-proxy.ts'
+
+export type AuthenticatorDependencies = Readonly<{ web: WebGuard; failures: FailedLogins; logger: Logger }>
+
+/** A caller, or the response to wrong credentials. */
+export type Identified = Caller | ApiResponse
+
+export class Authenticator {
+  readonly options: AccessOptions
+  readonly #deps: AuthenticatorDependencies
+  readonly #proxy: TrustedProxy | null
+  readonly #anonymous: Caller
+  /** By the hash of the token. */
+  readonly #tokens = new Map<string, Caller>()
+
+  constructor(options: AccessOptions, deps: AuthenticatorDependencies) {
+    this.options = options
+    this.#deps = deps
+    this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
+    this.#anonymous = new Caller(options, 'anonymous', '')
+    for (const [digest, name] of options.tokens) this.#tokens.set(digest, new Caller(options, 'token', name))
+  }
+
+  /** Returns a promise only while a password is compared for the first time. */
+  identify(request: IncomingMessage): Identified | Promise<Identified> {
+    const user = this.#proxy?.userOf(request) ?? null
+    if (user !== null) return new Caller(this.options, 'proxy', user.name, user.groups)
+    const { authorization = '' } = request.headers
+    if (authorization === '') return this.#anonymous
+    // Tokens are too long to guess, so a valid one also works from an address that is blocked.
+    const bearer = /^bearer +(\S+) *$/i.exec(authorization)
+    if (bearer !== null) return this.#tokens.get(hash('sha256', bearer[1]!)) ?? this.#reject(request, '')
+    const basic = basicCredentials(authorization)
+    if (basic === null) return this.#reject(request, '')
+    // Browsers and some senders only support basic authentication.
+    const token = this.#tokens.get(hash('sha256', basic.password))
+    return token?.name === basic.user ? token : this.#checkPassword(request, basic.user, basic.password)
+  }
+
+  /** The address of the client, also behind the trusted proxy. */
+  addressOf(request: IncomingMessage): string {
+    return this.#proxy?.clientOf(request) ?? request.socket.remoteAddress ?? ''
+  }
+
+  /** The response that asks for credentials. */
+  challenge(message: string): ApiResponse {
+    return plainError(401, message, { 'WWW-Authenticate': 'Basic realm="Promhive", charset="UTF-8"' })
+  }
+
+  #checkPassword(request: IncomingMessage, user: string, password: string): Identified | Promise<Identified> {
+    const blocked = this.#blocked(this.addressOf(request), user)
+    if (blocked !== null) return blocked
+    const conclude = (isCorrect: boolean | null): Identified => {
+      // Senders drop their samples after 401, but retry after 503.
+      if (isCorrect === null) return plainError(503, 'cannot check the password now', { 'Retry-After': '5' })
+      return isCorrect ? new Caller(this.options, 'password', user) : this.#reject(request, user)
+    }
+    const verdict = this.#deps.web.checkPassword(user, password)
+    return verdict instanceof Promise ? verdict.then(conclude) : conclude(verdict)
+  }
+
+  #reject(request: IncomingMessage, user: string): ApiResponse {
+    const { failures, logger, web } = this.#deps
+    const client = this.addressOf(request)
+    const blocked = this.#blocked(client, user)
+    if (blocked !== null) return blocked
+    if (failures.record(client, user, hash('sha256', request.headers.authorization ?? '', 'base64'))) {
+      // An unknown name may be a password or a token that was typed into the wrong field.
+      logger.warn({ client, user: web.hasUser(user) ? user : undefined }, 'Login failed')
+    }
+    return this.challenge('the token or the password is wrong')
+  }
+
+  #blocked(client: string, user: string): ApiResponse | null {
+    const seconds = Math.ceil(this.#deps.failures.blockedForMs(client, user) / 1000)
+    return seconds === 0 ? null : plainError(429, `too many failed logins; try again in ${seconds}s`, { 'Retry-After': String(seconds) })
+  }
+}

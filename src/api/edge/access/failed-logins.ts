@@ -1,0 +1,50 @@
+// Limits how fast credentials can be guessed. Only different wrong credentials count: a sender that keeps repeating an outdated
+// password is not guessing, and must not lock out others at its address.
+import type { EdgeClock } from '../routes.ts'
+
+const windowMs = 60_000
+/** The number of different wrong credentials within a window: for one user name from one address, and from one address in total. */
+export const failuresMax = { user: 10, address: 100 } as const
+/** If more addresses fail within a window, the oldest one is forgotten. */
+const addressesMax = 10_000
+
+type Window = Readonly<{ endMs: number; credentials: Set<string>; failuresByUser: Map<string, number> }>
+
+export class FailedLogins {
+  readonly #clock: Pick<EdgeClock, 'monotonicMs'>
+  /** By address, the oldest first. */
+  readonly #windows = new Map<string, Window>()
+
+  constructor(clock: Pick<EdgeClock, 'monotonicMs'>) {
+    this.#clock = clock
+  }
+
+  /** The time until this address may try this user's password again; 0 if it may now. */
+  blockedForMs(address: string, user: string): number {
+    const window = this.#windows.get(address)
+    if (window === undefined) return 0
+    const isBlocked = window.credentials.size >= failuresMax.address || (window.failuresByUser.get(keyOf(user)) ?? 0) >= failuresMax.user
+    return isBlocked ? Math.max(0, window.endMs - this.#clock.monotonicMs()) : 0
+  }
+
+  /** Returns false if the address has already sent these credentials in this window. @param digest identifies the credentials. */
+  record(address: string, user: string, digest: string): boolean {
+    const nowMs = this.#clock.monotonicMs()
+    for (const [other, { endMs }] of this.#windows) {
+      if (endMs > nowMs && (this.#windows.size < addressesMax || this.#windows.has(address))) break
+      this.#windows.delete(other)
+    }
+    let window = this.#windows.get(address)
+    if (window === undefined) {
+      window = { endMs: nowMs + windowMs, credentials: new Set(), failuresByUser: new Map() }
+      this.#windows.set(address, window)
+    }
+    if (window.credentials.has(digest)) return false
+    window.credentials.add(digest)
+    window.failuresByUser.set(keyOf(user), (window.failuresByUser.get(keyOf(user)) ?? 0) + 1)
+    return true
+  }
+}
+
+/** A user name may be as long as a header, so only its beginning is kept. */
+const keyOf = (user: string): string => Buffer.from(user.slice(0, 64)).toString()

@@ -1,0 +1,28 @@
+// The options that the edge reads from `--web.access.file`. src/config/access-config.ts parses and checks the file.
+import type { Right } from '../../../../protocols/http/caller.ts'
+
+export type Grant = Readonly<{
+  users: readonly string[]
+  groups: readonly string[]
+  tokens: readonly string[]
+  /** The grant applies to all callers, including those without credentials. */
+  everyone: boolean
+  rights: readonly Right[]
+}>
+
+export type Subnet = Readonly<{ address: string; prefixBits: number; family: 'ipv4' | 'ipv6' }>
+
+/** Names of headers are in lower case. `groupsHeader` is '' for none. */
+export type ProxyOptions = Readonly<{ from: readonly Subnet[]; userHeader: string; groupsHeader: string }>
+
+export type AccessOptions = Readonly<{
+  proxy: ProxyOptions | null
+  /** Names of tokens by their SHA-256 hash, in lower-case hex. */
+  tokens: ReadonlyMap<string, string>
+  grants: readonly Grant[]
+}>
+
+export interface AccessSource {
+  /** The last valid options. Called for every request; returns the same object while they are unchanged. */
+  current(): AccessOptions
+}

@@ -1,0 +1,39 @@
+// Reads the headers of an authenticating reverse proxy. They count only on connections from the proxy's addresses.
+import type { IncomingMessage } from 'node:http'
+import { BlockList, isIP } from 'node:net'
+import type { ProxyOptions } from './options.ts'
+
+export class TrustedProxy {
+  readonly #options: ProxyOptions
+  readonly #addresses = new BlockList()
+
+  constructor(options: ProxyOptions) {
+    this.#options = options
+    for (const { address, prefixBits, family } of options.from) this.#addresses.addSubnet(address, prefixBits, family)
+  }
+
+  /** Null if the request names no user, or does not come from the proxy. */
+  userOf(request: IncomingMessage): Readonly<{ name: string; groups: readonly string[] }> | null {
+    const name = headerText(request, this.#options.userHeader)
+    if (name === '' || !this.#isSenderOf(request)) return null
+    // oauth2-proxy joins groups with commas, authentik with vertical bars.
+    const groups = headerText(request, this.#options.groupsHeader).split(/[,|]/)
+    return { name, groups: groups.map((group) => group.trim()) }
+  }
+
+  /** The address that the proxy has appended to X-Forwarded-For. Earlier entries come from the client, and prove nothing. */
+  clientOf(request: IncomingMessage): string | null {
+    const last = headerText(request, 'x-forwarded-for').split(',').at(-1)!.trim()
+    return isIP(last) !== 0 && this.#isSenderOf(request) ? last : null
+  }
+
+  #isSenderOf({ socket: { remoteAddress = '' } }: IncomingMessage): boolean {
+    return this.#addresses.check(remoteAddress, remoteAddress.includes(':') ? 'ipv6' : 'ipv4')
+  }
+}
+
+/** Node decodes headers as Latin-1, but senders write UTF-8. '' if the header is missing. */
+export function headerText({ headers }: IncomingMessage, name: string): string {
+  const value = headers[name]
+  return typeof value === 'string' ? Buffer.from(value, 'latin1').toString() : ''
+}

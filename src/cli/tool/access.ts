@@ -1,0 +1,39 @@
+// `token` and `check access`.
+import { hash, randomBytes } from 'node:crypto'
+import { PromhiveError } from '../../base/errors.ts'
+import { parseAccessConfig } from '../../config/access-config.ts'
+import { readText } from '../../config/config-files.ts'
+import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+
+/** Prints the token alone to standard output, so that it can be redirected to a file, and the rest to standard error. */
+export function makeToken(name: string, io: CheckIo): ExitCode {
+  // A colon would end the user name in basic authentication.
+  if (!/^\w[\w.@-]*$/.test(name)) {
+    throw new PromhiveError('BAD_REQUEST', `cannot name a token ${JSON.stringify(name)}: use letters, digits and the characters _ . @ -`)
+  }
+  // The prefix lets secret scanners recognize a token.
+  const token = `promhive_${randomBytes(32).toString('base64url')}`
+  io.print(token)
+  io.printError('The token is not stored anywhere. Add this line under `tokens:` in the access file, and name it in a grant:')
+  io.printError(`  - { name: '${name}', sha256: ${hash('sha256', token)} }`)
+  return exitCodes.success
+}
+
+export function checkAccess(files: readonly string[], io: CheckIo): ExitCode {
+  let failed = false
+  for (const file of files) {
+    const unread: ConfigProblem[] = []
+    const source = readText(file, io, unread)
+    const { config, problems } = source === null ? { config: null, problems: unread } : parseAccessConfig(source, file)
+    for (const problem of problems) io.printError(`${file} FAILED: ${printProblem(problem)}`)
+    failed ||= config === null
+    if (config === null) continue
+    const known = new Set(config.tokens.values())
+    for (const name of config.grants.flatMap(({ tokens }) => tokens).filter((name) => !known.has(name))) {
+      io.printError(`${file} WARNING: a grant names the token ${JSON.stringify(name)}, which is not under tokens`)
+    }
+    io.printError(`${file} SUCCESS`)
+  }
+  return failed ? exitCodes.failure : exitCodes.success
+}

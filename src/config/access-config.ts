@@ -1,0 +1,116 @@
+// The file of --web.access.file: who may do what.
+//
+// A running server keeps the previous file if the new one is invalid. So deleting something to revoke access must never make the file
+// invalid: a grant may name a token that no longer exists, and its lists may be empty.
+import { rights, type Right } from '../../protocols/http/caller.ts'
+import { quote } from '../model/labels.ts'
+import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
+import { isNull } from '../yaml/scalar.ts'
+import { parseYaml } from '../yaml/tree.ts'
+import { directoryOf } from './config-files.ts'
+
+const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
+const names = list(name, '[]string', 'a name must not be empty')
+const headerName = text({ check: (value) => (/^[\w-]*$/.test(value) ? null : `${quote(value)} is not the name of a header`) })
+
+const subnet = text({
+  check: (value) => (subnetOf(value) === null ? `${quote(value)} is neither an IP address nor a subnet such as 10.0.0.0/8` : null),
+})
+
+const proxy = struct(
+  'access.Proxy',
+  {
+    from: field(list(subnet, '[]string', 'an address must not be empty')),
+    user_header: field(headerName),
+    groups_header: field(headerName),
+  },
+  { check: (value, report) => (value.user_header === '' ? report(null, 'user_header is missing') : undefined) },
+)
+
+const token = struct(
+  'access.Token',
+  { name: field(name), sha256: field(text()) },
+  {
+    check(value, report) {
+      if (value.name === '') report(null, 'name is missing')
+      // The message does not repeat the value, which may be the token itself.
+      if (!/^[0-9a-f]{64}$/i.test(value.sha256)) report('sha256', 'expected 64 hex digits, as `promhive tool token` prints them')
+    },
+  },
+)
+
+const right = text({
+  check(value) {
+    if (value === 'edit') return 'the right "edit" is reserved: dashboards are files, and cannot be changed through the server'
+    return rights.includes(value as Right) ? null : `unknown right ${quote(value)}, expected one of: ${rights.join(', ')}`
+  },
+})
+
+const grant = struct('access.Grant', {
+  users: field(names),
+  groups: field(names),
+  tokens: field(names),
+  everyone: field(bool()),
+  may: field(list(right, '[]string', 'a right must not be empty')),
+})
+
+const accessConfig = struct('access.Config', {
+  proxy: field(optional(proxy)),
+  tokens: field(list(token, '[]access.Token', 'a token must not be empty')),
+  grants: field(list(grant, '[]access.Grant', 'a grant must not be empty')),
+})
+
+/** Parses the text of an access file and finds all its problems at once. `config` is null if there are any. */
+export function parseAccessConfig(source: string, path: string) {
+  const tree = parseYaml(source, path)
+  if (tree.problems.length > 0) return { config: null, problems: tree.problems }
+  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const value = isNull(tree.root) ? accessConfig.defaults() : accessConfig.read(tree.root, reader, '')
+  if (value !== undefined && reader.problems.length === 0) check(value, reader)
+  if (value === undefined || reader.problems.length > 0) return { config: null, problems: reader.problems }
+  const config = Object.freeze({
+    proxy: value.proxy && {
+      from: value.proxy.from.map((one) => subnetOf(one)!),
+      userHeader: value.proxy.user_header.toLowerCase(),
+      groupsHeader: value.proxy.groups_header.toLowerCase(),
+    },
+    tokens: new Map(value.tokens.map((one) => [one.sha256.toLowerCase(), one.name])),
+    grants: value.grants.map(({ may, ...rest }) => ({ ...rest, rights: may as readonly Right[] })),
+  })
+  return { config, problems: [] }
+}
+
+/** Checks what depends on several values, or on whether a key is present. */
+function check(config: ValueOf<typeof accessConfig>, reader: Reader): void {
+  // An empty file is usually one that an editor is just writing.
+  if (!reader.hasKey(config, 'grants')) reader.problemIn(config, null, 'grants is missing; `grants: []` denies everything')
+  if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
+    reader.problemIn(config.proxy, null, 'from is missing: the addresses of the proxy, such as [127.0.0.1]')
+  }
+  const owners = new Map<string, string>()
+  for (const one of config.tokens) {
+    const other = owners.get(one.sha256.toLowerCase())
+    if (other !== undefined) reader.problemIn(one, 'sha256', `the token ${quote(other)} has the same hash`)
+    owners.set(one.sha256.toLowerCase(), one.name)
+  }
+  for (const one of config.grants) {
+    if (!['users', 'groups', 'tokens', 'everyone'].some((key) => reader.hasKey(one, key))) {
+      reader.problemIn(one, null, 'a grant needs one of: users, groups, tokens, everyone')
+    }
+    if (!reader.hasKey(one, 'may')) reader.problemIn(one, null, `may is missing: a list of ${rights.join(', ')}`)
+  }
+}
+
+/** Parses `10.0.0.0/8`, `fd00::/8` or a single address. Null if the text is invalid. */
+function subnetOf(value: string): Readonly<{ address: string; prefixBits: number; family: 'ipv4' | 'ipv6' }> | null {
+  const [, address, bits] = /^([0-9a-f.:]+)(?:\/(\d{1,3}))?$/i.exec(value) ?? []
+  if (address === undefined) return null
+  const isV6 = address.includes(':')
+  // URLs accept abbreviations such as 10.1, which their parser expands.
+  const isValid = isV6
+    ? URL.canParse(`http://[${address}]`)
+    : /^[\d.]+\d$/.test(address) && URL.parse(`http://${address}`)?.hostname === address
+  const bitsMax = isV6 ? 128 : 32
+  const prefixBits = Number(bits ?? bitsMax)
+  return isValid && prefixBits <= bitsMax ? { address, prefixBits, family: isV6 ? 'ipv6' : 'ipv4' } : null
+}

@@ -1,0 +1,87 @@
+// Reads --web.access.file, and again when it changes. An invalid file leaves the last valid one in force.
+import type { AccessOptions, AccessSource } from '../../api/edge/access/options.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { MetricsRegistry } from '../../base/metrics.ts'
+import { decodeText } from '../../base/text-file.ts'
+import { parseAccessConfig } from '../../config/access-config.ts'
+import { webFiles } from '../../config/node/web-files.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { printProblem } from '../../schema/problem.ts'
+
+/** Requests check the file for changes at most this often, because a system call would be a large part of a small request. */
+const checkEveryMs = 1_000
+
+export type AccessFileDependencies = Readonly<{ clock: Pick<Clock, 'monotonicMs'>; logger: Logger; metrics: MetricsRegistry }>
+
+export class AccessFile implements AccessSource {
+  readonly #path: string
+  readonly #deps: AccessFileDependencies
+  #options: AccessOptions
+  #version: string
+  #checkedMs: number
+  #isValid = true
+
+  /** Throws CONFIG_INVALID. */
+  constructor(path: string, deps: AccessFileDependencies) {
+    this.#path = path
+    this.#deps = deps
+    this.#checkedMs = deps.clock.monotonicMs()
+    this.#version = versionOf(path)
+    this.#options = readAccessFile(path)
+    deps.metrics.collect(() => [
+      {
+        name: 'promhive_access_file_last_reload_successful',
+        help: 'Whether the access file is valid. If it is not, an earlier version of it is in force.',
+        kind: 'gauge',
+        samples: [{ suffix: '', labels: [], value: Number(this.#isValid) }],
+      },
+    ])
+  }
+
+  current(): AccessOptions {
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (nowMs - this.#checkedMs >= checkEveryMs) {
+      this.#checkedMs = nowMs
+      this.#reloadIfChanged()
+    }
+    return this.#options
+  }
+
+  #reloadIfChanged(): void {
+    const { logger } = this.#deps
+    const version = versionOf(this.#path)
+    if (version === this.#version) return
+    this.#version = version
+    try {
+      this.#options = readAccessFile(this.#path)
+      this.#isValid = true
+      logger.info({ file: this.#path }, 'Loaded the access file')
+    } catch (thrown) {
+      this.#isValid = false
+      logger.error({ err: messageOf(thrown) }, 'The access file is invalid; the last valid one stays in force')
+    }
+  }
+}
+
+/** Throws CONFIG_INVALID with a line for each problem. */
+export function readAccessFile(path: string): AccessOptions {
+  let text: string
+  try {
+    text = decodeText(webFiles.read(path))
+  } catch (thrown) {
+    throw new PromhiveError('CONFIG_INVALID', `cannot read the access file ${path}: ${messageOf(thrown)}`, { path }, thrown)
+  }
+  const { config, problems } = parseAccessConfig(text, path)
+  if (config === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
+  return config
+}
+
+/** A missing file has a version too, so that it is reported only once. */
+function versionOf(path: string): string {
+  try {
+    return webFiles.version(path)
+  } catch {
+    return 'unreadable'
+  }
+}

@@ -1,0 +1,151 @@
+// Rights of users and tokens at a real server, its Alertmanager and its Pushgateway. With LONG=1, also in a hive.
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { allRoutes, basic, bearer, isOfHive, password, silenceOf, startGuarded, tokenLine, tokenOf } from '../support/access.ts'
+import { natsMissing } from '../support/nats/server.ts'
+import { until } from '../support/processes.ts'
+import { ServerHome } from '../support/server.ts'
+
+const access = {
+  proxy: { from: ['127.0.0.2/32'], user_header: 'X-Forwarded-Email', groups_header: 'X-Forwarded-Groups' },
+  tokens: ['read', 'write', 'silence', 'leaving'].map(tokenLine),
+  grants: [
+    ...['read', 'write', 'silence'].map((right) => ({ tokens: [right], may: [right] })),
+    { tokens: ['leaving'], users: ['bob', 'carol'], may: ['read'] },
+    { users: ['alice'], groups: ['on-call', 'Büro'], may: ['read', 'silence'] },
+  ],
+}
+const shapes = [['a lone node', 1], ...(process.env.LONG && natsMissing === '' ? [['a hive', 2]] : [])]
+
+/** A GET from another address of loopback. */
+async function getFrom(localAddress, url, headers) {
+  const [response] = await once(request(url, { localAddress, headers, agent: false }).end(), 'response')
+  return { status: response.statusCode, text: Buffer.concat(await response.toArray()).toString() }
+}
+
+describe.each(shapes)('%s', (_, count) => {
+  let guarded, node, routes
+  const status = async (path, headers = {}, method = 'GET') => (await fetch(node.server + path, { method, headers })).status
+  const logged = (pattern) => until(`the log has ${pattern}`, () => pattern.exec(node.process.log))
+
+  beforeAll(async () => {
+    routes = (await allRoutes()).filter((route) => count > 1 || !isOfHive(route))
+    guarded = await startGuarded({ access, nodes: count })
+    node = guarded.nodes.at(-1)
+  }, 180_000)
+  afterAll(() => guarded?.stop())
+
+  it('declares a right for every route, and more than `read` for every change', () => {
+    expect(new Set(routes.map(({ program }) => program)).size).toBe(3)
+    const changes = routes.filter(({ method, readsOnly }) => !['GET', 'HEAD', 'OPTIONS'].includes(method) && !readsOnly)
+    const weak = changes.filter(({ right, path }) => !['write', 'silence', 'admin'].includes(right) && !path.startsWith('/api/grpc.'))
+    expect(weak.map(({ path }) => path)).toEqual([])
+    const open = routes.filter(({ right, method }) => right === 'none' && method !== 'OPTIONS')
+    expect(open.map(({ path }) => path).filter((path) => !/healthy|ready|grpc\.health|^\/(assets|favicon|manifest)/.test(path))).toEqual([])
+  })
+
+  it('demands that right on every route', async () => {
+    const wrong = []
+    for (const { program, method, url, right } of routes) {
+      for (const name of ['', 'read', 'write', 'silence']) {
+        const isAllowed = right === 'none' || (name !== '' && (right === 'login' || right === name))
+        const expected = isAllowed ? 'allowed' : name === '' ? 401 : 403
+        const response = await fetch(node[program] + url, { method, headers: name === '' ? {} : bearer(name), redirect: 'manual' })
+        await response.body?.cancel()
+        const found = [401, 403].includes(response.status) ? response.status : 'allowed'
+        if (found !== expected) wrong.push(`${program} ${method} ${url} as "${name}": ${found}`)
+      }
+    }
+    expect(wrong).toEqual([])
+  })
+
+  it('still needs the flag for the admin API', async () => {
+    const response = await fetch(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=up`, { method: 'POST', headers: bearer('admin') })
+    expect(await response.text()).toContain('admin APIs disabled')
+  })
+
+  it('knows users by their passwords, and takes a token as a password', async () => {
+    expect(await status('/api/v1/labels', basic('bob', password))).toBe(200)
+    expect(await status('/api/v1/labels', basic('read', tokenOf('read')))).toBe(200)
+    expect(await status('/api/v1/labels', basic('bob', tokenOf('read')))).toBe(401)
+    expect(await status('/api/v1/labels', { Authorization: 'Bearer unknown' })).toBe(401)
+    const response = await fetch(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=up`, {
+      method: 'POST',
+      headers: basic('bob', password),
+    })
+    expect(await response.json()).toEqual({ status: 'error', errorType: 'forbidden', error: 'user "bob" does not have the right "admin"' })
+    await logged(/msg=Audit .*user=bob .*path=\/api\/v1\/admin\/tsdb\/delete_series parameters=.*up.* outcome=refused/)
+  })
+
+  it.each(['server', 'alertmanager'])('makes the caller the author of a silence at the %s, and logs it', async (program) => {
+    const base = program === 'server' ? `${node.server}/alertmanager` : node.alertmanager
+    const headers = { ...basic('alice', password), 'Content-Type': 'application/json' }
+    const { silenceID } = await (
+      await fetch(`${base}/api/v2/silences`, { method: 'POST', headers, body: silenceOf([['job', 'a']]) })
+    ).json()
+    expect(await (await fetch(`${node.alertmanager}/api/v2/silence/${silenceID}`, { headers })).json()).toMatchObject({
+      createdBy: 'alice',
+    })
+    await logged(new RegExp(`msg=Audit .*user=alice .*silence=${silenceID} outcome=done`))
+    expect((await fetch(`${base}/api/v2/silence/${silenceID}`, { method: 'DELETE', headers })).status).toBe(200)
+    await logged(new RegExp(`msg=Audit .*user=alice .*method=DELETE path=\\S*${silenceID} outcome=done`))
+  })
+
+  it.skipIf(process.platform !== 'linux')('believes the headers of the proxy only from its address', async () => {
+    const url = `${node.server}/api/promhive/caller`
+    const groups = Buffer.from('staff|Büro').toString('latin1')
+    const headers = { 'X-Forwarded-Email': 'dora@example.org', 'X-Forwarded-Groups': groups, 'X-Forwarded-For': '127.0.0.2' }
+    const callerOf = async (more) => JSON.parse((await getFrom('127.0.0.2', url, more)).text).data
+    expect(await callerOf(headers)).toMatchObject({ name: 'dora@example.org', credential: 'proxy', rights: ['read', 'silence'] })
+    // a user does not get the rights of a token with the same name
+    expect(await callerOf({ 'X-Forwarded-Email': 'admin' })).toMatchObject({ rights: [] })
+    expect((await getFrom('127.0.0.1', url, headers)).status).toBe(401)
+    expect(JSON.parse((await getFrom('127.0.0.1', url, { ...headers, ...bearer('write') })).text).data.rights).toEqual(['write'])
+  })
+
+  it.skipIf(process.platform !== 'linux')('blocks an address after ten different wrong passwords for a user', async () => {
+    const attempt = async (address, headers) => (await getFrom(address, `${node.server}/api/v1/labels`, headers)).status
+    for (let i = 0; i < 12; i++) expect(await attempt('127.0.0.3', basic('carol', 'typo 0'))).toBe(401)
+    for (let i = 1; i < 9; i++) expect(await attempt('127.0.0.3', basic('carol', `typo ${i}`))).toBe(401)
+    expect(await attempt('127.0.0.3', basic('carol', password))).toBe(200)
+    expect(await attempt('127.0.0.3', basic('carol', 'typo 9'))).toBe(401)
+    expect(await attempt('127.0.0.3', basic('carol', password))).toBe(429)
+    expect(await attempt('127.0.0.3', basic('bob', password))).toBe(200)
+    expect(await attempt('127.0.0.3', bearer('read'))).toBe(200)
+    expect(await attempt('127.0.0.4', basic('carol', password))).toBe(200)
+    await logged(/msg="Login failed" .*client=127.0.0.3 user=carol/)
+  })
+
+  it('keeps the last valid file, and forgets a removed token without a restart', async () => {
+    guarded.rewrite('grants:\n  - { users: [bob], may: [reed] }\n')
+    await until('the file is refused', async () => {
+      const metrics = await (await fetch(`${node.server}/metrics`, { headers: bearer('leaving') })).text()
+      return metrics.includes('promhive_access_file_last_reload_successful 0') || null
+    })
+    await logged(/access.yml:2:27: grants\[0\].may\[0\]: unknown right/)
+    // its grant still names the token
+    guarded.rewrite({ ...access, tokens: access.tokens.slice(0, -1) })
+    for (const one of guarded.nodes) {
+      for (const url of [`${one.server}/api/v1/labels`, `${one.alertmanager}/api/v2/alerts`, `${one.pushgateway}/metrics`]) {
+        await until('the token is refused', async () => (await fetch(url, { headers: bearer('leaving') })).status === 401 || null)
+        expect((await fetch(url, { headers: bearer('read') })).status).toBe(200)
+      }
+    }
+  })
+
+  it('has logged no secret', async () => {
+    await status('/api/v1/labels', basic(tokenOf('read'), 'in the wrong field'))
+    await status('/-/reload', bearer('read'), 'PUT')
+    await logged(/Login failed.*\n(.*\n)*.*msg=Audit .*path=\/-\/reload/)
+    expect(node.process.log).not.toMatch(new RegExp(`secret-of|typo|${password}|${tokenLine('read').sha256}`))
+  })
+})
+
+it('does not start with an invalid access file', async () => {
+  const home = new ServerHome({ config: '{}', files: { 'access.yml': 'grant: []\n' } })
+  const child = home.spawn(`--web.access.file=${home.path}/access.yml`)
+  expect(await child.exited).toBe(2)
+  expect(child.log).toContain('access.yml:1:1: grant: field grant not found in type access.Config, did you mean grants?')
+  home.remove()
+})

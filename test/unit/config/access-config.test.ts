@@ -1,0 +1,52 @@
+import { hash } from 'node:crypto'
+import { expect, it } from 'vitest'
+import { makeToken } from '../../../src/cli/tool/access.ts'
+import { parseAccessConfig } from '../../../src/config/access-config.ts'
+import { printProblem } from '../../../src/schema/problem.ts'
+
+const problemsOf = (text) => parseAccessConfig(text, 'a.yml').problems.map(printProblem).join('\n')
+const digest = 'a'.repeat(64)
+
+it.each([
+  ['', 'grants is missing'],
+  ['grants: [{ may: [read] }]', 'a.yml:1:10: grants[0]: a grant needs one of'],
+  ['grants: [{ users: [a] }]', 'may is missing'],
+  ['grants: [{ user: [a], may: [read] }]', 'did you mean users?'],
+  ['grants: [{ users: [a], may: read }]', 'cannot unmarshal !!str `read` into []string'],
+  ['grants: [{ users: [a], may: [edit] }]', 'the right "edit" is reserved'],
+  ['grants: [{ groups: [""], may: [read] }]', 'a name must not be empty'],
+  ['grants: []\ntokens: [{ sha256: ' + digest + ' }]', 'a.yml:2:10: tokens[0]: name is missing'],
+  [`grants: []\ntokens: [{ name: a, sha256: ${digest} }, { name: b, sha256: ${digest} }]`, 'the token "a" has the same hash'],
+  ['grants: []\nproxy: { user_header: X-User }', 'from is missing'],
+  ['grants: []\nproxy: { from: [10.0.0.1] }', 'user_header is missing'],
+  ['grants: []\nproxy: { from: [10.0.0.1], user_header: "X-User:" }', 'is not the name of a header'],
+  ...['localhost', '10.1', '10.0.0.256', '010.0.0.1', '10.0.0.0/33', '::1/129', ':::1'].map((address) => [
+    `grants: []\nproxy: { from: ['${address}'], user_header: X-User }`,
+    'is neither an IP address nor a subnet',
+  ]),
+])('refuses %j', (text, problem) => {
+  expect(problemsOf(text)).toContain(problem)
+})
+
+it('does not repeat a token that was pasted instead of its hash', () => {
+  expect(problemsOf('grants: []\ntokens: [{ name: a, sha256: promhive_abc }]')).toBe(
+    'a.yml:2:21: tokens[0].sha256: expected 64 hex digits, as `promhive tool token` prints them',
+  )
+})
+
+it.each(['grants:', 'grants: [{ users: [], may: [read] }]', 'grants: [{ tokens: [gone], may: [] }]\ntokens:'])(
+  'accepts %j, which is left after access was revoked',
+  (text) => expect(problemsOf(text)).toBe(''),
+)
+
+it('reads addresses and subnets', () => {
+  const { config } = parseAccessConfig('grants: []\nproxy: { from: [10.0.0.0/32, "::1", "fd00::/8"], user_header: X-User }', 'a.yml')
+  expect(config.proxy.from.map(Object.values)).toEqual([['10.0.0.0', 32, 'ipv4'], ['::1', 128, 'ipv6'], ['fd00::', 8, 'ipv6']]) // prettier-ignore
+})
+
+it('reads the line that `promhive tool token` prints', () => {
+  const [out, err] = [[], []]
+  makeToken('null', { print: (line) => out.push(line), printError: (line) => err.push(line) })
+  const { config } = parseAccessConfig(`grants: []\ntokens:\n${err.at(-1)}`, 'a.yml')
+  expect([...config.tokens]).toEqual([[hash('sha256', out.join()), 'null']])
+})
