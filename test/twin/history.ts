@@ -40,8 +40,15 @@ export class History {
     this.#rng = rng
     this.endMs = endMs
     this.sentUntilMs = this.startMs = endMs - size.hours * hour
+    this.#addSingles()
     this.#addQueried(size, isVersion3)
     this.#addPods(size)
+  }
+
+  /** Metrics of one series, with which most targets begin. The first long posting list of a shard is then that of the common label. */
+  #addSingles(): void {
+    const life = { fromMs: this.startMs, untilMs: Infinity, intervalMs: 5 * minute }
+    for (let i = 0; i < 30; i++) this.#add('gauge', `runtime_${i}`, { job: 'api' }, life)
   }
 
   /** The metrics that the random queries name. Their intervals are short enough for ranges of a few minutes. */
@@ -92,7 +99,7 @@ export class History {
     // Prometheus 2 and 3 differ on samples at the very start of a range, and questions are asked at whole seconds
     const nextMs = life.fromMs + (labels['le'] === undefined ? this.#rng.below(20) * 1000 : 0) + 300
     const value = this.#rng.below(100)
-    this.series.push({ ...life, kind, labels: { __name__: name, ...labels }, nextMs, value, buckets: [], isSent: false })
+    this.series.push({ ...life, kind, labels: { __name__: name, app: 'shop', ...labels }, nextMs, value, buckets: [], isSent: false })
   }
 
   /** The bodies of the requests for the next step. They begin with the samples that the previous step has held back. */

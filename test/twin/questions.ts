@@ -85,9 +85,8 @@ export class Questions {
       ...this.#everySample(),
       ...some(drawn, () => this.#selectorQuestions()),
       ...some(drawn * 4, () => this.#promql(randomQuery)),
-      ...(isVersion3
-        ? some(drawn * 2, () => this.#promql(randomHistogramQuery))
-        : histogramsIn2.map((text) => instant(text, this.#time()))),
+      ...histogramsIn2.map((text) => instant(text, this.#time())),
+      ...(isVersion3 ? some(drawn * 2, () => this.#promql(randomHistogramQuery)) : []),
       ...['labels', 'label/__name__/values', 'label/pod/values'].map((path) => this.#list(path, null)),
       this.#exemplars(),
     ]
@@ -121,7 +120,8 @@ export class Questions {
 
   /** Any sample that is lost, changed or stored twice changes one of these sums. */
   #everySample(): Question[] {
-    const names = [...new Set(this.#sent.filter(({ kind }) => !kind.startsWith('native')).map(({ labels }) => labels['__name__']))]
+    const floats = this.#sent.filter(({ kind }) => !kind.startsWith('native'))
+    const names = [...new Set(floats.map(({ labels }) => labels['__name__']))].filter((name) => !/^runtime_[1-9]/.test(name))
     const all = `[${(this.#endMs - this.#startMs) / 1000}s]`
     return [
       ...names.map((name) => instant(`sum by (job) (sum_over_time(${name}${all}))`, this.#endMs)),
