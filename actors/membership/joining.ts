@@ -8,7 +8,7 @@ import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, recordFormats, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable } from './local-table.ts'
 
@@ -138,7 +138,15 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
     if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
     const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && node.state !== 'left')
     const state = before?.state === 'draining' ? 'draining' : 'member'
-    const node: ClusterNode = { number, name: isTaken ? `${name}-${number}` : name, zone, address, certificate, state }
+    const node: ClusterNode = {
+      number,
+      name: isTaken ? `${name}-${number}` : name,
+      zone,
+      address,
+      certificate,
+      reads: recordFormats.newest,
+      state,
+    }
     if (before !== undefined && JSON.stringify(before) === JSON.stringify(node)) return null
     const isFirst = table.nodes.length === 0
     return {

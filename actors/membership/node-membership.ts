@@ -7,7 +7,7 @@ import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import { planPartial, withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, recordFormats, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { Admission } from './admission.ts'
 import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
@@ -413,9 +413,13 @@ export class NodeMembership implements Membership {
   async #publishAddress(): Promise<void> {
     if (this.#isPublishingAddress) return
     const { address, certificate } = this.#reachedBy()
+    // An older release drops this field whenever it changes the table.
+    const reads = recordFormats.newest
     const change = ({ nodes }: ClusterTable): Partial<ClusterTable> | null =>
-      nodes.some((node) => node.number === this.number && (node.address !== address || node.certificate !== certificate))
-        ? { nodes: nodes.map((node) => (node.number === this.number ? { ...node, address, certificate } : node)) }
+      nodes.some(
+        (node) => node.number === this.number && (node.address !== address || node.certificate !== certificate || node.reads !== reads),
+      )
+        ? { nodes: nodes.map((node) => (node.number === this.number ? { ...node, address, certificate, reads } : node)) }
         : null
     if (change(this.table) === null) return
     this.#isPublishingAddress = true

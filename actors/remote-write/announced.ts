@@ -2,9 +2,12 @@
 // number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a storage worker, and updates it with every
 // record. Each publisher (one run of a node that writes to the log) has its own refs.
 import { growTo } from '../../src/base/grow-column.ts'
+import { taggedReplica, untagged } from '../../src/model/replica-tag.ts'
+import type { HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
+import { judgeRecord, setReplica, type PublisherRefs } from '../storage-shard/shared/replica-verdicts.ts'
 
 /**
  * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series' newest timestamp.
@@ -14,13 +17,13 @@ export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; re
 /** A checkpoint from which a reader can start: the refs of a shard that are valid after the record at `offset`. */
 export type Base = Readonly<{ offset: number; publishers: readonly AnnouncedBefore[] }>
 
-/** `add` creates a series from canonical label bytes[from, to) and returns its number; `remove` deletes it. */
+/** `add` creates a series from announced label bytes[from, to) and returns its number; `remove` deletes it. */
 export interface SeriesKeeper {
   add(bytes: Uint8Array, from: number, to: number): number
   remove(series: number): void
 }
 
-type Publisher = { refs: Uint32Array; sequence: number; refused: Set<number> | null }
+type Publisher = PublisherRefs & { sequence: number; refused: Set<number> | null }
 
 const nothing: ReadonlySet<number> = new Set()
 
@@ -89,8 +92,14 @@ export class AnnouncedSeries {
     readAnnouncements(announcements, (ref, bytes, from, to) => {
       if (ref >= current.refs.length) current.refs = growTo(current.refs, Math.max(ref + 1, current.refs.length * 2))
       this.#forget(current.refs, ref)
+      setReplica(current, ref, untagged(bytes, from, to) === from ? 0 : taggedReplica(bytes, from))
       current.refs[ref] = this.#keeper.add(bytes, from, to) + 1
     })
+  }
+
+  /** Returns which entries of the last accepted record are duplicates from HA pairs. Must be called once for each record of the log. */
+  judge(batch: WriteBatch, replicas: HaReplicas): Uint8Array | null {
+    return judgeRecord(batch, this.#current, replicas)
   }
 
   /** Must be called after handling the record's samples. */

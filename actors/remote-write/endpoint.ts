@@ -8,18 +8,19 @@ import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Numbers } from '../../src/base/metrics.ts'
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
-import { customBucketsSchema } from '../../src/model/histogram.ts'
 import { decodeLabels, hashBytes } from '../../src/model/label-bytes.ts'
 import type { Labels } from '../../src/model/labels.ts'
-import { isStale, isStaleAt } from '../../src/model/staleness.ts'
+import { taggedState, untagged } from '../../src/model/replica-tag.ts'
+import { isStaleAt } from '../../src/model/staleness.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HttpClient } from '../../src/ports/http.ts'
+import { verdict } from '../../src/tsdb/head/ha-replicas.ts'
 import type { LogRecord } from '../../cluster/ports.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
 import { WriteRequestV1, WriteRequestV2, type SentExemplar, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import { AnnouncedSeries, type Base } from './announced.ts'
-import { ClassicSeries, type SendFloat } from './classic-series.ts'
+import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
@@ -27,6 +28,7 @@ import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
 import { LogMerge, type SendableLog } from './log-merge.ts'
 import { begun, isToSend, readTo, repeated, type Reading } from './reading.ts'
+import { SampleFilter } from './sample-filter.ts'
 import { SentSeries } from './sent-series.ts'
 import type { SeriesMetadata } from './series-metadata.ts'
 import { StatelessSeries } from './stateless.ts'
@@ -52,6 +54,16 @@ export type EndpointDependencies = Readonly<{
   typeAndUnitLabels?: boolean
   /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
   onSend: () => void | Promise<boolean>
+}>
+
+/** A record that is being sent. `late` collects the entries for `#sendLate`. */
+type Taking = Readonly<{
+  shard: number
+  offset: number
+  batch: WriteBatch
+  verdicts: Uint8Array | null
+  filter: SampleFilter
+  late: number[]
 }>
 
 /** The poll interval at the end of the log, unless the log sets its own. */
@@ -183,9 +195,11 @@ export class Endpoint {
   }
 
   readonly #add = (bytes: Uint8Array, from: number, to: number): number => {
-    const own = bytes.subarray(from, to)
-    const labels = this.#deps.relabel(decodeLabels(own))
-    const series = this.#series.add(labels === null || labels.length === 0 ? null : this.#former.form(labels), hashBytes(bytes, from, to))
+    const start = untagged(bytes, from, to)
+    const labels = this.#deps.relabel(decodeLabels(bytes.subarray(start, to)))
+    const form = labels === null || labels.length === 0 ? null : this.#former.form(labels)
+    const series = this.#series.add(form, hashBytes(bytes, start, to), start > from)
+    if (start > from) this.#series.replicas.adopt(series, taggedState(bytes, from))
     if (labels !== null) this.#stateless?.add(series, labels)
     return series
   }
@@ -268,7 +282,7 @@ export class Endpoint {
           if (this.#stopping) return
           const batch = decodeWriteBatch(record, columns)
           this.#announced[shard]!.announce(batch)
-          this.#noteTimes(this.#announced[shard]!, batch)
+          this.#noteTimes(this.#announced[shard]!, batch, null)
           await clock.sleep(0)
         }
       }
@@ -332,8 +346,9 @@ export class Endpoint {
         if (isNew) this.#passed(shard, offset)
         return
       }
-      if (isNew) this.#entries(shard, offset, batch)
-      else this.#noteTimes(announced, batch)
+      const verdicts = announced.judge(batch, this.#series.replicas)
+      if (isNew) this.#entries(shard, offset, batch, verdicts)
+      else this.#noteTimes(announced, batch, verdicts)
       announced.release(batch)
     }
     if (isNew) this.#passed(shard, offset)
@@ -351,10 +366,14 @@ export class Endpoint {
   }
 
   /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */
-  #noteTimes(announced: AnnouncedSeries, { length, refs, times, histograms, outOfOrderWindowMs }: WriteBatch): void {
+  #noteTimes(
+    announced: AnnouncedSeries,
+    { length, refs, times, histograms, outOfOrderWindowMs }: WriteBatch,
+    verdicts: Uint8Array | null,
+  ): void {
     const { newest } = this.#series
     const note = (ref: number, timeMs: number, entry: number): void => {
-      const one = (announced.refs[ref] ?? 0) - 1
+      const one = verdicts?.[entry] === verdict.duplicate ? -1 : (announced.refs[ref] ?? 0) - 1
       if (one >= 0 && timeMs < newest[one]! - outOfOrderWindowMs) announced.refuse(entry)
       else if (one >= 0 && timeMs > newest[one]!) newest[one] = timeMs
     }
@@ -369,15 +388,15 @@ export class Endpoint {
     return this.#writeShards[index]!
   }
 
-  #entries(shard: number, offset: number, batch: WriteBatch): void {
+  #entries(shard: number, offset: number, batch: WriteBatch, verdicts: Uint8Array | null): void {
     const { options, clock, metrics } = this.#deps
     const { refs, times, startTimes, bits, length, histograms } = batch
     const late: number[] = []
     const exemplars = this.#exemplarsOf(batch)
     const known = this.#announced[shard]!.refs
     const series = this.#series
-    const { sampleAgeLimitMs } = options.queue
-    const oldestMs = sampleAgeLimitMs > 0 ? clock.nowMs() - sampleAgeLimitMs : -Infinity
+    const filter = new SampleFilter(options, series, this.#stateless, clock.nowMs())
+    const { oldestMs } = filter
     const at = this.#at
     let newestMs = -Infinity
     let [tooOld, dropped, unknown] = [0, 0, 0]
@@ -387,6 +406,7 @@ export class Endpoint {
         unknown++
         continue
       }
+      if (verdicts !== null && verdicts[i] === verdict.duplicate) continue
       const time = times[i]!
       const newest = series.newest[one]!
       if (time > newest) series.newest[one] = time
@@ -412,7 +432,7 @@ export class Endpoint {
       at[shard * 2 + 1] = i + 1
       // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
       if (this.#classic !== null && this.#classic.has(one)) {
-        this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), this.#floats(writeShard, time))
+        this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), floatSender(this.#former, writeShard.builder, time))
         if (isStaleAt(bits, i)) {
           writeShard.added('samples', time, shard)
           continue
@@ -439,9 +459,10 @@ export class Endpoint {
         'samples are not sent whose series were announced in records that are lost',
       )
     this.#unknown += unknown
+    const taking = { shard, offset, batch, verdicts, filter, late }
     if (histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null))
-      newestMs = Math.max(newestMs, this.#histograms(shard, offset, batch, oldestMs, exemplars, late))
-    if (late.length > 0) this.#sendLate(shard, offset, batch, late)
+      newestMs = Math.max(newestMs, this.#histograms(taking, exemplars))
+    if (late.length > 0) this.#sendLate(taking)
     // The remaining exemplars belong to samples that are not sent.
     if (exemplars !== null) for (const { length: count } of exemplars.values()) this.#drop('exemplars', count, 'dropped_series')
     if (newestMs > this.#rates.newestMs) {
@@ -469,25 +490,38 @@ export class Endpoint {
   }
 
   /** Sends late samples. Their positions are after those of all other entries of the record. */
-  #sendLate(shard: number, offset: number, batch: WriteBatch, late: readonly number[]): void {
+  #sendLate({ shard, offset, batch, filter, late }: Taking): void {
     const { refs, times, startTimes, bits, length, histograms } = batch
-    const series = this.#series
     for (const entry of late) {
       const sample = histograms[entry - length]
       const one = this.#announced[shard]!.refs[sample?.ref ?? refs[entry]!]! - 1
-      const position = length + histograms.length + entry
+      const timeMs = sample?.timeMs ?? times[entry]!
       const startTimeMs = sample?.startTimeMs ?? startTimes?.[entry] ?? 0
-      const kind = sample !== undefined ? 'histogram' : isStaleAt(bits, entry) ? 'end' : 'float'
-      const why = this.#stateless?.refuses(one, kind, startTimeMs) ?? null
-      const writeShard = series.isSent(one) && why === null ? this.#writeShardOf(one, shard, offset, position) : null
+      const isMarker = sample === undefined && isStaleAt(bits, entry)
+      const why =
+        sample !== undefined ? filter.dropsHistogram(one, sample) : filter.drops(one, isMarker ? 'end' : 'float', timeMs, startTimeMs)
+      if (why !== null) {
+        if (why !== 'unwanted') this.#drop(sample === undefined ? 'samples' : 'histograms', 1, why)
+        continue
+      }
+      const position = length + histograms.length + entry
+      const writeShard = this.#writeShardOf(one, shard, offset, position)
       if (writeShard === null) continue
       writeShard.separate(true)
       this.#at[shard * 2] = offset
       this.#at[shard * 2 + 1] = position + 1
-      writeShard.builder.startTimeMs = startTimeMs
-      if (sample === undefined) writeShard.builder.sample(series.form(one), times[entry]!, bits[entry * 2]!, bits[entry * 2 + 1]!)
-      else writeShard.builder.sampleWith(series.form(one), sample.timeMs, sample.histogram, [])
-      writeShard.added(sample === undefined ? 'samples' : 'histograms', sample?.timeMs ?? times[entry]!, shard)
+      const { builder } = writeShard
+      const form = this.#series.form(one)
+      if (sample !== undefined && filter.converts(sample))
+        sendAsClassic(builder.labelsOf(form), sample.histogram, floatSender(this.#former, builder, timeMs, startTimeMs))
+      else if (isMarker && this.#classic?.has(one) === true)
+        this.#classic.end(one, builder.labelsOf(form), floatSender(this.#former, builder, timeMs), true)
+      else {
+        builder.startTimeMs = startTimeMs
+        if (sample === undefined) builder.sample(form, timeMs, bits[entry * 2]!, bits[entry * 2 + 1]!)
+        else builder.sampleWith(form, timeMs, sample.histogram, [])
+      }
+      writeShard.added(sample === undefined ? 'samples' : 'histograms', timeMs, shard)
     }
   }
 
@@ -496,34 +530,23 @@ export class Endpoint {
   }
 
   /** @returns the time of the newest histogram. */
-  #histograms(
-    shard: number,
-    offset: number,
-    batch: WriteBatch,
-    oldestMs: number,
-    exemplars: Map<number, SentExemplar[]> | null,
-    late: number[],
-  ): number {
+  #histograms({ shard, offset, batch, verdicts, filter, late }: Taking, exemplars: Map<number, SentExemplar[]> | null): number {
     const { histograms, length } = batch
     const series = this.#series
-    const isV1 = this.#former instanceof WriteRequestV1
     const counts: Partial<Record<DropReason, number>> = {}
     const drop = (reason: DropReason): void => void (counts[reason] = (counts[reason] ?? 0) + 1)
     let newestMs = -Infinity
-    histograms.forEach(({ ref, timeMs, startTimeMs, histogram }, i) => {
+    histograms.forEach((sample, i) => {
+      const { ref, timeMs, startTimeMs, histogram } = sample
       const one = (this.#announced[shard]!.refs[ref] ?? 0) - 1
       if (one < 0) return drop('unintentionally_dropped_series')
+      if (verdicts?.[length + i] === verdict.duplicate) return
       if (timeMs > series.newest[one]!) series.newest[one] = timeMs
       else if (!this.#takesLate(shard, length + i, series.newest[one]! - timeMs, batch, late)) return
       newestMs = Math.max(newestMs, timeMs)
-      if (timeMs < oldestMs) return drop('too_old')
-      if (!series.isSent(one)) return drop('dropped_series')
-      const why = this.#stateless?.refuses(one, isStale(histogram.sum) ? 'end' : 'histogram', startTimeMs) ?? null
-      if (why !== null) return drop(why)
-      const isCustom = histogram.schema === customBucketsSchema
-      const isConverted = isCustom && this.#classic !== null
-      if (!isConverted && !this.#deps.options.sendNativeHistograms) return
-      if (isV1 && isCustom && !isConverted) return drop('nhcb_in_rw1_not_supported')
+      const why = filter.dropsHistogram(one, sample)
+      if (why !== null) return why === 'unwanted' ? undefined : drop(why)
+      const isConverted = filter.converts(sample)
       const entry = length + i
       const writeShard = this.#writeShardOf(one, shard, offset, entry)
       if (writeShard === null) return
@@ -534,8 +557,8 @@ export class Endpoint {
       exemplars?.delete(ref)
       if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
         const labels = writeShard.builder.labelsOf(series.form(one))
-        if (isConverted) this.#classic.send(one, labels, histogram, this.#floats(writeShard, timeMs, startTimeMs))
-        else this.#classic.end(one, labels, this.#floats(writeShard, timeMs))
+        if (isConverted) this.#classic.send(one, labels, histogram, floatSender(this.#former, writeShard.builder, timeMs, startTimeMs))
+        else this.#classic.end(one, labels, floatSender(this.#former, writeShard.builder, timeMs))
       }
       writeShard.builder.startTimeMs = isConverted ? 0 : startTimeMs
       if (!isConverted) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
@@ -545,17 +568,6 @@ export class Endpoint {
     this.#deps.metrics.read('histograms', histograms.length)
     for (const reason in counts) this.#drop('histograms', counts[reason as DropReason]!, reason as DropReason)
     return newestMs
-  }
-
-  /** Returns a function that adds floats to a write shard's request and encodes their labels each time. */
-  #floats(writeShard: WriteShard, timeMs: number, startTimeMs = 0): SendFloat {
-    return (labels, value) => {
-      const bytes = this.#former.form(labels)
-      floatValue[0] = value
-      writeShard.builder.startTimeMs = startTimeMs
-      const form = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start: 0, end: bytes.length }
-      writeShard.builder.sample(form, timeMs, floatBits[0]!, floatBits[1]!)
-    }
   }
 
   /** The exemplars of a record by ref; null if there are none to send. */
@@ -575,6 +587,3 @@ export class Endpoint {
     this.#wantedWriteShards = desiredWriteShards(desired, this.#writeShards.length, behindMs, options.queue)
   }
 }
-
-const floatValue = new Float64Array(1)
-const floatBits = new Uint32Array(floatValue.buffer)

@@ -1,6 +1,7 @@
 // The series of one endpoint with their encoded labels, after external labels and relabeling. Labels are encoded once, when the log
 // announces a series; samples refer to series by number. They are stored in columns and pages, without an object per series.
 import { growTo } from '../../src/base/grow-column.ts'
+import { HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import type { SeriesForm } from '../../protocols/remote/write-request.ts'
 
 const pageBytes = 256 << 10
@@ -26,16 +27,18 @@ export class SentSeries {
   hashes = new Uint32Array(1024)
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)
+  readonly replicas = new HaReplicas()
   readonly #free: number[] = []
   #count = 0
-  readonly #shared: SharedNumbers | null
+  readonly #shared = new SharedNumbers()
+  readonly #isShared: boolean
 
   /**
    * @param isShared several nodes may announce the same series, simultaneously or in turn. It is then stored once, so that samples that two
    * of them write for the same timestamp are sent only once.
    */
   constructor(isShared = false) {
-    this.#shared = isShared ? new SharedNumbers() : null
+    this.#isShared = isShared
   }
 
   /** The number of series. */
@@ -43,9 +46,13 @@ export class SentSeries {
     return this.#count - this.#free.length
   }
 
-  /** @param form the encoded labels; null if the series must not be sent. */
-  add(form: Uint8Array | null, hash: number): number {
-    const known = form === null ? undefined : this.#shared?.find(hash, (series) => this.#isSame(series, form))
+  /**
+   * @param form the encoded labels; null if the series must not be sent.
+   * @param hasReplica the series is from an HA pair, so that it is announced for each server, also outside a hive.
+   */
+  add(form: Uint8Array | null, hash: number, hasReplica = false): number {
+    const shared = this.#isShared || hasReplica ? this.#shared : null
+    const known = form === null ? undefined : shared?.find(hash, (series) => this.#isSame(series, form))
     if (known !== undefined) return known
     const series = this.#free.pop() ?? this.#count++
     if (series >= this.hashes.length) this.#grow(series + 1)
@@ -53,7 +60,7 @@ export class SentSeries {
     this.newest[series] = -Infinity
     this.#lengths[series] = form?.length ?? 0
     if (form === null || form.length === 0) return series
-    this.#shared?.add(hash, series)
+    shared?.add(hash, series)
     const index = this.#room(form.length)
     const page = this.#pages[index]!
     page.bytes.set(form, page.used)
@@ -72,9 +79,9 @@ export class SentSeries {
 
   /** @param nowMs the time when the publisher released the series, according to the log. */
   remove(series: number, nowMs = 0): void {
-    if (this.#shared === null || !this.isSent(series)) return this.#remove(series)
+    if (!this.#shared.has(series)) return this.#remove(series)
     this.#shared.release(series, nowMs, (gone) => {
-      this.#shared!.remove(this.hashes[gone]!, gone)
+      this.#shared.remove(this.hashes[gone]!, gone)
       this.#remove(gone)
     })
   }
@@ -82,6 +89,7 @@ export class SentSeries {
   /** Removes a series. Its page is reused when all its series are removed. */
   #remove(series: number): void {
     this.#free.push(series)
+    this.replicas.clear(series)
     const length = this.#lengths[series]!
     if (length === 0) return
     this.#lengths[series] = 0
@@ -142,6 +150,10 @@ class SharedNumbers {
   readonly #left: { series: number; atMs: number }[] = []
   #next = 0
   readonly #leftMs = new Map<number, number>()
+
+  has(series: number): boolean {
+    return this.#holders.has(series)
+  }
 
   find(hash: number, isSame: (series: number) => boolean): number | undefined {
     const found = this.#byHash.get(hash)

@@ -4,6 +4,7 @@
 import { copyRange, viewOf } from '../../src/base/byte-ranges.ts'
 import { ByteReader } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
+import { replicaTagBytesMax } from '../../src/model/replica-tag.ts'
 import { corrupt } from './batch-columns.ts'
 import type { Announcements } from './batch-parts.ts'
 
@@ -56,7 +57,7 @@ export class AnnouncementReader {
     const { view, position } = this.#reader
     const length = this.to
     const next = prefix + middle + suffix
-    if (next > limits.labelBytesPerSeriesMax) throw corrupt(`labels of ${next} bytes`)
+    if (next > limits.labelBytesPerSeriesMax + replicaTagBytesMax) throw corrupt(`labels of ${next} bytes`)
     if (next > this.labels.length) {
       const grown = new Uint8Array(next * 2)
       grown.set(this.labels)

@@ -13,6 +13,9 @@ export const tableFormat = 1
 /** The format that is written once any shard's log has been lost and replaced. */
 const tableFormatOfLogs = 2
 
+/** Formats of the log's records that some releases cannot apply. */
+export const recordFormats = { replicaTags: 2, newest: 2 } as const
+
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
 export type ClusterNode = Readonly<{
@@ -25,6 +28,8 @@ export type ClusterNode = Readonly<{
   address: string
   /** SHA-256 of the certificate of its HTTP server, '' if it has none; missing if an older version registered the node. */
   certificate?: string | undefined
+  /** The newest format of records that the node can apply; missing: 1. */
+  reads?: number | undefined
   state: NodeState
 }>
 /**
@@ -80,6 +85,7 @@ const node = object({
   zone: text,
   address: text,
   certificate: withDefault<string | undefined>(text, undefined),
+  reads: withDefault<number | undefined>(count, undefined),
   state,
 })
 const gone = object({ records: count, fromMs: count, toMs: count })
@@ -154,6 +160,11 @@ export function isLaterLog(offset: number, before: number): boolean {
 /** First offset of a shard's current log, which also identifies this log. */
 export function logOf({ logs }: TableRow): number {
   return logs?.at(-1)?.first ?? 1
+}
+
+/** Whether all members, also those that are down, can apply records of a format. */
+export function allRead({ nodes }: ClusterTable, format: number): boolean {
+  return nodes.every(({ state: its, reads = 1 }) => its === 'left' || reads >= format)
 }
 
 export function nodeOf(from: ClusterTable, number: number): ClusterNode | undefined {

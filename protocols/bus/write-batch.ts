@@ -11,6 +11,7 @@
 //   announcements  of series: varint ref − (previous ref + 1), if dated varint creation − previous creation (µs), uvarint a, uvarint b,
 //                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
 //                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
+//                  In record format 2, a replica tag may precede the label bytes (src/model/replica-tag.ts)
 //   histograms, exemplars, deletions: msgpack arrays, because they are rare
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //

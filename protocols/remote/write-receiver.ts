@@ -11,6 +11,7 @@ import type { MetricFamily, MetricsRegistry, Numbers } from '../../src/base/metr
 import { noteWork } from '../../src/base/work.ts'
 import type { AppendResult, Appender } from '../../src/model/appender.ts'
 import { ProtoReader } from './protobuf.ts'
+import { ReplicaAppender, type ReplicaOptions } from './replica-appender.ts'
 import type { SeriesCache } from './series-cache.ts'
 import { decodeSlackBytes, decodeSnappy, snappyLength } from './snappy.ts'
 import type { WriteDecoder } from './write-decoder.ts'
@@ -33,6 +34,8 @@ export type WriteReceiverOptions = Readonly<{
   startTimestampZeros: boolean
   /** --enable-feature=st-storage. Off by default. */
   startTimestamps?: boolean
+  /** How series of HA pairs are recognized. By default, they are not. */
+  replicas?: ReplicaOptions
   /** The seed of the series cache's hash. Must be random. */
   seed: number
   /** Waits while other work of the thread runs. By default, does not wait. */
@@ -66,6 +69,7 @@ const nothing = { samples: 0, histograms: 0, exemplars: 0 }
 
 export class WriteReceiver {
   readonly #options: WriteReceiverOptions
+  readonly #replicas: ReplicaAppender | null
   readonly #v1: WriteV1Decoder
   readonly #v2: WriteV2Decoder
   #memory = new Uint8Array(1 << 16)
@@ -81,8 +85,10 @@ export class WriteReceiver {
       idleMs: options.cacheIdleMs ?? 10 * 60_000,
       seed: options.seed,
     }
-    this.#v1 = new WriteV1Decoder(options.appender, cache)
-    this.#v2 = new WriteV2Decoder(options.appender, cache, {
+    this.#replicas = options.replicas === undefined ? null : new ReplicaAppender(options.appender, options.replicas)
+    const appender = this.#replicas ?? options.appender
+    this.#v1 = new WriteV1Decoder(appender, cache)
+    this.#v2 = new WriteV2Decoder(appender, cache, {
       typeAndUnitLabels: options.typeAndUnitLabels,
       startZeros: options.startTimestampZeros,
       startTimes: options.startTimestamps ?? false,
@@ -133,6 +139,7 @@ export class WriteReceiver {
     const second = message === 'io.prometheus.write.v2.Request'
     const decoder: WriteDecoder = second ? this.#v2 : this.#v1
     try {
+      if (this.#replicas?.refresh() === true) this.close()
       const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
       decodeSnappy(body, start, length, this.#memory)

@@ -58,6 +58,10 @@ export const serveFlagTable = [
       },
       `Accepted remote-write messages. Supported: ${writeMessages.join(', ')}`,
     ),
+    'web.remote-write-receiver.replica-label': texts(
+      { placeholder: '<name>' },
+      'Label that distinguishes the servers of an HA pair in remote write: it is removed, and each series is stored once. May be repeated.',
+    ),
     'web.enable-otlp-receiver': bool('Accept OTLP metrics.'),
     'web.console.templates': text('consoles', 'Directory of console templates, served under /consoles.'),
     'web.console.libraries': text('console_libraries', 'Directory of console libraries.'),
@@ -309,6 +313,13 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   const bare = (path: string): string => path.replace(/^(?:\.\/+)+|(?<=.)(?:\/+\.?)+$/g, '')
   if (bare(flags['storage.whole-blocks.path']) === bare(flags['storage.tsdb.path'])) {
     return fail('--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.', 1)
+  }
+  const replicaLabel = flags['web.remote-write-receiver.replica-label'].find((name) => name === '__name__' || /^$|[\s,=]/.test(name))
+  if (replicaLabel !== undefined) {
+    return fail(
+      `--web.remote-write-receiver.replica-label takes the name of one label other than __name__, and may be repeated; got ${quote(replicaLabel)}`,
+      1,
+    )
   }
   const ratio = flags['auto-gomemlimit.ratio']
   if (!(ratio > 0 && ratio <= 1)) return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1)

@@ -76,7 +76,8 @@ function finishHash(hash: number, rest: number, length: number): number {
 
 /**
  * The hash that assigns a series to a shard.
- * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard.
+ * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard, and a replica tag
+ * (replica-tag.ts), so that both servers of an HA pair write to the same log.
  * The writer must have canonical label bytes.
  */
 export function placementHash({ bytes, view, length: end }: ByteWriter): number {
@@ -92,7 +93,9 @@ export function placementHash({ bytes, view, length: end }: ByteWriter): number 
     }
     const nameStart = i
     const skip =
-      (length === 2 && bytes[nameStart] === 0x6c && bytes[nameStart + 1] === 0x65) || (length === 8 && isQuantile(bytes, nameStart))
+      length === 0 ||
+      (length === 2 && bytes[nameStart] === 0x6c && bytes[nameStart + 1] === 0x65) ||
+      (length === 8 && isQuantile(bytes, nameStart))
     i += length
     length = bytes[i++]!
     if (length >= 0x80) {

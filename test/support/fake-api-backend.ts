@@ -67,6 +67,7 @@ export class FakeBackend implements ApiBackend {
   names = ['__name__', 'instance', 'job']
   values = ['down', 'up', 'up_total']
   readonly appender = new RecordingAppender()
+  takesReplicaTags = () => true
   readonly registry = new MetricsRegistry()
   otlp: ApiBackend['otlp'] = null
   consoles: ApiBackend['consoles'] = null

@@ -131,6 +131,9 @@ export type WorkerStatus = Readonly<{
   blocksFromMs: number
   totals: readonly number[]
   histogramsAppended: number
+  /** Of HA pairs: samples that were dropped as duplicates, and how often a series has changed its replica. */
+  replicaDuplicates: number
+  replicaChanges: number
   headMemory: HeadMemory
   chunkBytes: number
   labelPairs: number

@@ -1,6 +1,7 @@
 // Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as records. A reader that
 // starts in the middle of the log, such as remote write, needs them because it has missed the announcements.
-import { labelBytes } from '../../../src/model/label-bytes.ts'
+import { ByteWriter } from '../../../src/base/bytes.ts'
+import { writeReplicaTag } from '../../../src/model/replica-tag.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../remote-write/announced.ts'
 import type { Shard } from './shard.ts'
@@ -9,13 +10,17 @@ import type { Shard } from './shard.ts'
 const seriesPerRecord = 2_000
 
 export function announcedSeries({ publishers, head, applied }: Shard): Base {
-  const all = Array.from(publishers, ([publisher, { refs, lastSequence }]) => {
+  const labels = new ByteWriter(1024)
+  const all = Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
     const records: Uint8Array[] = []
     const builder = new WriteBatchBuilder()
     let count = 0
     refs.forEach((entry, ref) => {
       if (entry === 0) return
-      builder.announce(ref, labelBytes(head.labels(entry - 1)))
+      labels.length = 0
+      if (replicas?.[ref]) writeReplicaTag(replicas[ref], labels, head.replicas.row(entry - 1))
+      head.writeLabels(entry - 1, labels)
+      builder.announce(ref, labels.written())
       const newestMs = head.xor.times[entry - 1]!
       if (newestMs > -Infinity) builder.add(ref, newestMs, 0)
       if (++count % seriesPerRecord === 0) records.push(builder.encode(0))

@@ -13,6 +13,7 @@ import { headPart, type SeriesPart } from '../../../src/tsdb/query/merged-source
 import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../shared/operations.ts'
 import { countsLength } from '../shared/counts.ts'
+import { setReplica } from '../shared/replica-verdicts.ts'
 import { Shard } from './shard.ts'
 
 const labels = new ByteWriter(1024)
@@ -64,6 +65,8 @@ export class HintedRecords {
       const series = hinted.head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
       hinted.head.holders[series]!++
       own.refs[ref] = series + 1
+      setReplica(own, ref, known.replicas?.[ref] ?? 0)
+      hinted.head.replicas.adopt(series, main.head.replicas.row(entry - 1))
     }
     for (let i = 0; i < length; i++) enter(refs[i]!)
     for (const { ref } of histograms) enter(ref)

@@ -340,6 +340,8 @@ function status(state: WorkerState): WorkerStatus {
     maxTime: head.maxTime,
     totals,
     histogramsAppended,
+    replicaDuplicates: [...shards.values()].reduce((sum, shard) => sum + shard.replicaDuplicates, 0),
+    replicaChanges: head.replicas.changes,
     headMemory: head.memory,
     chunkBytes: head.chunks.chunkBytes,
     labelPairs: head.pairs.size,

@@ -8,13 +8,15 @@ import type { Steps } from '../../../src/base/steps.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
 import { compileMatchers } from '../../../src/model/matching.ts'
+import { taggedReplica, untagged } from '../../../src/model/replica-tag.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
-import { isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
+import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { chunkTimeMax } from '../../../src/tsdb/chunks/xor-append.ts'
 import type { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
 import { nextCapacity } from '../../../src/tsdb/head/columns.ts'
+import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import { outcome, type Head } from '../../../src/tsdb/head/head.ts'
 import { readInOrder } from '../../../src/tsdb/head/read.ts'
 import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
@@ -23,6 +25,8 @@ import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
 import { BatchColumns, decodeWriteBatch, isClockCheck, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
+import { fillsGap } from './replica-gaps.ts'
+import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
@@ -53,11 +57,16 @@ type Bounds = Readonly<{
 const clocksApartMsMax = 10_000
 /** If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds (see `#checkClock`). */
 const setBackMsMax = 86_400_000
-type Applying = Readonly<{ publisher: Publisher; batch: WriteBatch; bounds: Bounds; counts: Float64Array; refusals: number[] }>
+type Applying = Readonly<{
+  publisher: Publisher
+  batch: WriteBatch
+  bounds: Bounds
+  verdicts: Uint8Array | null
+  counts: Float64Array
+  refusals: number[]
+}>
 
-interface Publisher {
-  /** Ref → series + 1; 0 = not announced. */
-  refs: Uint32Array
+interface Publisher extends PublisherRefs {
   lastSequence: number
 }
 
@@ -85,6 +94,8 @@ export class Shard {
   rewoundAt = 0
   readonly totals = new Float64Array(countsLength)
   histogramsAppended = 0
+  /** Samples that were dropped in favour of the other server of their HA pair. */
+  replicaDuplicates = 0
   /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
   deletions = 0
   /** Counts removals of series from the head, and rewinds. Long jobs start over when it changes. */
@@ -153,13 +164,15 @@ export class Shard {
       oldestMs: batch.outOfOrderWindowMs > 0 ? this.maxTime - batch.outOfOrderWindowMs : Infinity,
       setBackToMs: aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? batch.appendedMs : Infinity,
     }
-    const applying: Applying = { publisher, batch, bounds, counts, refusals }
+    const applying: Applying = { publisher, batch, bounds, verdicts: judgeRecord(batch, publisher, this.head.replicas), counts, refusals }
     const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => batch.histograms[index]!.ref)
     this.#floats(applying, order)
     order?.rest((index) => this.#histogram(applying, index))
     for (const exemplar of batch.exemplars) {
       const series = (publisher.refs[exemplar.ref] ?? 0) - 1
-      if (series >= 0 && !this.#exemplars.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
+      const replica = publisher.replicas?.[exemplar.ref] ?? 0
+      const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
+      if (isTaken && !this.#exemplars.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
     }
     for (const deletion of batch.deletions) this.deleteSamples(deletion)
     if (batch.deletions.length > 0) {
@@ -252,7 +265,7 @@ export class Shard {
     this.cutUntil = state.cutUntil
     this.rewoundAt = state.rewoundAt ?? 0
     this.totals.set(state.totals)
-    for (const { id, lastSequence, refs } of state.publishers) this.publishers.set(id, { refs, lastSequence })
+    for (const { id, ...publisher } of state.publishers) this.publishers.set(id, publisher)
     for (const { series, exemplar } of state.exemplars) this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs)
   }
 
@@ -262,7 +275,7 @@ export class Shard {
     const arrivals = this.#arrivals.state()
     const lacksUntilMs = this.lacksUntilMs === -Infinity ? {} : { lacksUntilMs: this.lacksUntilMs }
     const exemplars = [...this.#exemplars.entries()].filter(({ series }) => head.shards[series] === id)
-    const publishers = Array.from(this.publishers, ([publisher, { refs, lastSequence }]) => ({ id: publisher, lastSequence, refs }))
+    const publishers = Array.from(this.publishers, ([number, publisher]) => ({ id: number, ...publisher }))
     return {
       head,
       state: {
@@ -358,7 +371,7 @@ export class Shard {
   }
 
   #floats(applying: Applying, order: HistogramOrder | null): void {
-    const { publisher, batch, bounds, counts } = applying
+    const { publisher, batch, bounds, verdicts, counts } = applying
     const { head } = this
     const { refs, bits, times, length } = batch
     const hasStarts = batch.startTimes !== null || !head.starts.isEmpty
@@ -376,11 +389,15 @@ export class Shard {
         this.#lack(applying, i++, time)
         continue
       }
-      if (i >= end) for (end = i + 1; end < length && refs[end] === ref;) end++
+      if (verdicts !== null && this.#isDuplicate(applying, i, series, time, isStaleAt(bits, i))) {
+        i++
+        continue
+      }
+      if (i >= end) for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);) end++
       let next = i
       if (order !== null) order.before(ref, time, (index) => this.#histogram(applying, index))
       else if (!hasStarts && time >= minValidMs) {
-        const isOfScrape = end === i + 1 && end < length && times[end] === time
+        const isOfScrape = verdicts === null && end === i + 1 && end < length && times[end] === time
         next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
       }
       if (next > i) counts[counted.appended]! += next - i
@@ -430,6 +447,7 @@ export class Shard {
     const { starts } = this.head
     const series = (publisher.refs[ref] ?? 0) - 1
     if (series < 0) return this.#lack(applying, batch.length + index, time)
+    if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
     let result: number = this.head.appendHistogram(series, time, histogram, bounds.minValidMs)
     if (result === outcome.appended) {
       this.histogramsAppended++
@@ -450,6 +468,16 @@ export class Shard {
     }
     counts[result]!++
     if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
+  }
+
+  /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
+  #isDuplicate({ verdicts, bounds }: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
+    const judged = verdicts?.[entry] ?? verdict.store
+    if (judged === verdict.store) return false
+    const mayBeLate = time >= bounds.oldestMs && (judged === verdict.late || !isMarker)
+    if (mayBeLate && fillsGap(this.head, series, time, judged, Math.max(bounds.minValidMs, this.minTime))) return false
+    this.replicaDuplicates++
+    return true
   }
 
   /** Rejects a sample whose ref was announced in a record that this replica never received. The writer then announces its series again. */
@@ -517,7 +545,9 @@ export class Shard {
   #announceSeries(publisher: Publisher, { ref, labels, from, to, createdUs }: AnnouncementReader, appendedMs: number): void {
     if (ref >= publisher.refs.length) publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
     if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
-    const series = this.head.series(labels, from, to, this.id, createdUs || appendedMs * 1000)
+    const start = untagged(labels, from, to)
+    setReplica(publisher, ref, start === from ? 0 : taggedReplica(labels, from))
+    const series = this.head.series(labels, start, to, this.id, createdUs || appendedMs * 1000)
     publisher.refs[ref] = series + 1
     this.head.holders[series]!++
     this.retiring?.delete(series)

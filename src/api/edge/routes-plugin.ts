@@ -67,12 +67,14 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
     const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
     for (const method of route.methods) {
       const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }
-      const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, prefix, dependencies, request, reply)
+      const handler = (request: FastifyRequest, reply: FastifyReply) =>
+        serve(route, url === route.path ? '' : prefix, dependencies, request, reply)
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
   }
   for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
     add(route, prefix.replaceAll(':', '::') + route.path)
+  for (const route of surface.routes) if (route.alsoAtRoot === true) add(route, route.path)
   for (const route of surface.grpc ?? []) add(route, route.path, { protocol: 'grpc' })
   for (const options of unique.values()) app.route(options)
 }

@@ -108,6 +108,8 @@ export type Route = Readonly<{
   api?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
+  /** The route is also served without the route prefix. */
+  alsoAtRoot?: boolean
   /** The handler reads the body itself. */
   ownBody?: boolean
   /** The route is rejected in agent mode. */

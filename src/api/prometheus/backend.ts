@@ -28,6 +28,8 @@ export interface ApiBackend {
   readonly admin: AdminBackend
   /** Receives samples of remote write. Used only with `enableRemoteWriteReceiver`. */
   readonly appender: Appender
+  /** Whether the appender takes series of HA pairs with replica tags. In a hive, all nodes must understand these. */
+  takesReplicaTags(): boolean
   /** Null if disabled: then OTLP requests get status 404 and the name of the flag. */
   readonly otlp: OtlpBackend | null
   /** Console templates; null if disabled: then paths below /consoles get status 404. */

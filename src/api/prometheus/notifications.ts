@@ -6,6 +6,9 @@ export const notices = {
   reloadFailed: 'Configuration reload has failed.',
   starting: 'Prometheus is starting and replaying the write-ahead log (WAL).',
   stopping: 'Prometheus is shutting down and gracefully stopping all operations.',
+  replicaLabel: (label: string) =>
+    `Series with the label ${label} arrive by remote write. If two servers send the same series, sums count them twice. ` +
+    `To store them once, set --web.remote-write-receiver.replica-label=${label}`,
 } as const
 
 export type Notification = Readonly<{ text: string; dateMs: number; active: boolean }>

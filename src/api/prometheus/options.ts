@@ -14,6 +14,8 @@ export type ApiOptions = EdgeOptions &
     enableAdminApi: boolean
     enableRemoteWriteReceiver: boolean
     remoteWriteMessages: readonly WriteMessage[]
+    /** Labels that distinguish the servers of HA pairs in remote write. */
+    replicaLabels: readonly string[]
     /** Features of remote write: type-and-unit-labels, created-timestamp-zero-ingestion. */
     typeAndUnitLabels: boolean
     startTimestampZeros: boolean
@@ -55,6 +57,7 @@ export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUr
   enableAdminApi: false,
   enableRemoteWriteReceiver: false,
   remoteWriteMessages: ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'],
+  replicaLabels: [],
   typeAndUnitLabels: false,
   startTimestampZeros: false,
   startTimestamps: false,

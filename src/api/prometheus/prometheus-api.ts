@@ -13,7 +13,7 @@ import { dashboardRoutes } from './dashboard-routes.ts'
 import { federateRoute } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
 import { manageRoutes } from './manage-routes.ts'
-import type { Notifications } from './notifications.ts'
+import { notices, type Notifications } from './notifications.ts'
 import { notificationRoutes } from './notification-routes.ts'
 import type { ApiRoute } from './openapi-operation.ts'
 import { openApiRoute } from './openapi.ts'
@@ -46,6 +46,14 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
         typeAndUnitLabels: options.typeAndUnitLabels,
         startTimestampZeros: options.startTimestampZeros,
         startTimestamps: options.startTimestamps,
+        replicas: {
+          labels: options.replicaLabels,
+          isSupported: () => backend.takesReplicaTags(),
+          onUnexpected(label) {
+            logger.warn({}, notices.replicaLabel(label))
+            tools.notifications.add(notices.replicaLabel(label))
+          },
+        },
         seed: options.seed,
       })
     : null

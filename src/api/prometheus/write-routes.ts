@@ -18,11 +18,22 @@ export interface OtlpBackend {
 
 type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null; series: SeriesBackend; status: StatusBackend }>>
 
+/** By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another host. */
+const otherPaths: Readonly<Record<string, readonly string[]>> = {
+  '/api/v1/write': ['/api/v1/push', '/api/v1/receive', '/prometheus/api/v1/write', '/insert/0/prometheus/api/v1/write'],
+  '/api/v1/otlp/v1/metrics': ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics'],
+}
+
 export function writeRoutes(edge: Edge): ApiRoute[] {
+  const receiving = receivingRoutes(edge)
+  const others = receiving.flatMap(({ openapi: _, ...route }) => otherPaths[route.path]!.map((path) => ({ ...route, path })))
+  return [readRoute(edge), ...[...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))]
+}
+
+function receivingRoutes(edge: Edge): ApiRoute[] {
   const { receiver } = edge
   const post = ['POST']
   return [
-    readRoute(edge),
     {
       methods: post,
       path: '/api/v1/write',

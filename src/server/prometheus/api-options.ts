@@ -18,6 +18,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     enableAdminApi: flags['web.enable-admin-api'],
     enableRemoteWriteReceiver: flags['web.enable-remote-write-receiver'],
     remoteWriteMessages: flags['web.remote-write-receiver.accepted-protobuf-messages'] as ApiOptions['remoteWriteMessages'],
+    replicaLabels: flags['web.remote-write-receiver.replica-label'],
     typeAndUnitLabels: features.has('type-and-unit-labels'),
     startTimestampZeros: features.has('created-timestamp-zero-ingestion'),
     startTimestamps: features.has('st-storage'),

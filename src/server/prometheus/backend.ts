@@ -49,6 +49,7 @@ export type BackendDependencies = Readonly<{
   random: Random
   metrics: MetricsRegistry
   appender: Appender
+  takesReplicaTags: () => boolean
   startTimeMs: number
   state: () => 'starting' | 'ready' | 'stopping'
   reload: () => Promise<void>
@@ -145,6 +146,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       },
     },
     appender: deps.appender,
+    takesReplicaTags: deps.takesReplicaTags,
     otlp: deps.otlp,
     consoles: consoles({
       templates: settings.flags['web.console.templates'],

@@ -58,6 +58,7 @@ import { tracedHttp } from '../../tracing/traced-http.ts'
 import { openTracing } from '../tracing.ts'
 import { agentMetrics } from '../storage/agent-metrics.ts'
 import { storageMetrics } from '../storage/storage-metrics.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { takeOver } from '../storage/takeover.ts'
@@ -385,6 +386,7 @@ export class Server {
       random: this.#random,
       metrics: this.#metrics,
       appender: this.#appender,
+      takesReplicaTags: () => member === null || allRead(member.hive.membership.table, recordFormats.replicaTags),
       startTimeMs: this.#startTimeMs,
       state: () => this.#state,
       reload: () => this.reload(),

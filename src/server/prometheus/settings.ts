@@ -47,6 +47,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'config.file', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address', 'web.config.file', 'web.access.file', 'web.read-timeout',
   'web.max-connections', 'web.max-notifications-subscribers', 'web.external-url', 'web.route-prefix', 'web.enable-lifecycle', 'web.open-probes',
   'web.enable-admin-api', 'web.user-assets', 'web.dashboards', 'web.console.templates', 'web.console.libraries', 'web.enable-remote-write-receiver', 'web.enable-otlp-receiver', 'web.remote-write-receiver.accepted-protobuf-messages', 'web.page-title',
+  'web.remote-write-receiver.replica-label',
   'web.cors.origin', 'storage.tsdb.path', 'storage.tsdb.min-block-duration', 'storage.tsdb.max-block-duration',
   'storage.tsdb.allow-overlapping-compaction', 'storage.tsdb.max-block-chunk-segment-size',
   'storage.tsdb.wal-segment-size', 'storage.tsdb.wal-compression', 'storage.tsdb.wal-compression-type', 'storage.tsdb.retention.time', 'storage.tsdb.retention.size', 'storage.tsdb.no-lockfile',
@@ -96,6 +97,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
 /** Optional parts of the server: the flag that starts the part, and the beginning of its other flags. */
 const parts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [
   { start: 'kubernetes.monitors.', flag: 'kubernetes.monitors' },
+  { start: 'web.remote-write-receiver.replica-label', flag: 'web.enable-remote-write-receiver' },
   { start: 'pushgateway.', flag: 'pushgateway.web.listen-address' },
   ...embeddedAlertmanagerFlagNames.map((start) => ({ start, flag: 'alertmanager.config.file' as const })),
 ]

@@ -8,7 +8,8 @@ import { replaceFile, type Disk } from '../../ports/disk.ts'
 import { layoutVersion, neededVersion } from './newer-formats.ts'
 
 const layoutShape = object({
-  version: (value, path): number => (value === layoutVersion ? value : fail(path, `${JSON.stringify(value)} is not supported`)),
+  version: (value, path): number =>
+    value === 1 || value === layoutVersion ? value : fail(path, `${JSON.stringify(value)} is not supported`),
   shards: count,
   generation: integer,
   clean: flag,
@@ -18,7 +19,7 @@ const layoutShape = object({
   check: withDefault<number | undefined>(integer, undefined),
 })
 export type Layout = Omit<ReturnType<typeof layoutShape>, 'check'>
-const newLayout = { version: layoutVersion, generation: 1, needs: '' } as const
+const newLayout = { version: 1, generation: 1, needs: '' } as const
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {

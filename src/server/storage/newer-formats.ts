@@ -10,8 +10,11 @@ import { segmentMagic, segmentVersion } from '../../../cluster/embedded/log-form
 import { snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
 import { baseMagic } from '../../../actors/remote-write/positions-file.ts'
 
-/** Version of layout.json, and thereby of the whole data directory. */
-export const layoutVersion = 1
+/**
+ * Newest version of layout.json, and thereby of the whole data directory. A directory gets version 2 only when its log may have replica
+ * tags (src/model/replica-tag.ts), so that earlier releases still open all others.
+ */
+export const layoutVersion = 2
 /** The first release that can read the files of this one. It is written to layout.json, so that older versions can name it. */
 export const neededVersion = '0.2.0'
 export const takeoverVersion = 2

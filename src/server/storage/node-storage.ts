@@ -58,6 +58,7 @@ export function openNodeStorage(
       walCompression: logCompression(settings),
       memory: settings.memory,
       startTimes: features.has('st-storage'),
+      replicaTags: flags['web.remote-write-receiver.replica-label'].length > 0,
       ...storageSettings(settings, loaded),
     },
     {

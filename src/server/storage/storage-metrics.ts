@@ -169,6 +169,16 @@ function sampleMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
       byType(total(counted.tooOld), 0),
     ),
     counter(
+      'promhive_remote_write_duplicate_samples_total',
+      'Samples that were dropped in favour of the other server of their HA pair.',
+      sum(workers, (worker) => worker.replicaDuplicates),
+    ),
+    counter(
+      'promhive_remote_write_replica_changes_total',
+      'How often a series has changed from one server of an HA pair to the other.',
+      sum(workers, (worker) => worker.replicaChanges),
+    ),
+    counter(
       'prometheus_tsdb_head_series_not_found_total',
       'Total number of requests for series that were not found.',
       total(counted.unknownRef),

@@ -23,6 +23,8 @@ export type StorageOptions = Readonly<{
   walCompression?: LogCompression
   /** Whether samples are stored with their start times (`st-storage`). Default: false. */
   startTimes?: boolean
+  /** Whether series of HA pairs may be appended with replica tags, which earlier releases cannot read. Default: false. */
+  replicaTags?: boolean
   blocks: BlockOptions
   /** How far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
   outOfOrderTimeWindowMs: number

@@ -23,7 +23,7 @@ import { openLayout, writeLayout, type Layout } from './layout.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from './earlier-deletions.ts'
 import { Maintenance, type Shipping } from './maintenance.ts'
-import { neededVersion, refuseNewerFormats } from './newer-formats.ts'
+import { layoutVersion, neededVersion, refuseNewerFormats } from './newer-formats.ts'
 import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
 import { recoverSnapshots } from './snapshot-recovery.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
@@ -199,19 +199,19 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
 
 /** Reads the layout, and notes that a run has begun: it says `clean` again when the storage is closed in order. */
 function beginLayout(
-  { dataDirectory, shards }: StorageOptions,
+  { dataDirectory, shards, replicaTags }: StorageOptions,
   { disk, logger, hive }: StorageDependencies,
 ): ReturnType<typeof openLayout> {
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
   const found = openLayout(disk, own, shards, logger)
-  const { layout } = found
+  const layout = replicaTags === true ? { ...found.layout, version: layoutVersion } : found.layout
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
   disk.remove(`${own}/layout.json.tmp`)
   // after an unclean end, the file already says so, unless an older version has written it
-  const isCurrent = layout.needs === neededVersion && disk.exists(`${own}/layout.json`)
+  const isCurrent = layout.needs === neededVersion && layout.version === found.layout.version && disk.exists(`${own}/layout.json`)
   try {
     if (layout.clean || !isCurrent) writeLayout(disk, own, { ...layout, clean: false })
   } catch (thrown) {
@@ -219,7 +219,7 @@ function beginLayout(
     if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
     logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
   }
-  return found
+  return { ...found, layout }
 }
 
 function newWorkers(

@@ -22,6 +22,7 @@ import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
 import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
 import { nextCapacity } from './columns.ts'
+import { HaReplicas } from './ha-replicas.ts'
 import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'
 import { LabelPairs } from './label-pairs.ts'
@@ -54,6 +55,7 @@ export class Head {
   /** Late samples: those older than the newest sample of their series. */
   readonly outOfOrder: OutOfOrder
   readonly starts = new StartRuns()
+  readonly replicas = new HaReplicas()
   readonly options: HeadOptions
   /** The views of paused queries. */
   readonly views = new ReadViews(() => this.xor.times.slice(0, this.count))
@@ -424,6 +426,7 @@ export class Head {
     this.newestChunk[series] = 0
     this.clearSamples(series)
     this.starts.truncate(series, nowMs)
+    this.replicas.clear(series)
   }
 
   #hasOpen(series: number): boolean {
@@ -452,6 +455,7 @@ export class Head {
   #remove(series: number): void {
     this.labelLists.release(series)
     this.starts.clear(series)
+    this.replicas.clear(series)
     this.alive[series] = 0
     this.xor.times[series] = -Infinity
     this.#freeSeries.push(series)
@@ -520,7 +524,7 @@ export class Head {
   get memory(): HeadMemory {
     const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 2 + 4 + 1 + 4 + 1 + 4
     return {
-      series: this.alive.length * perSeries + this.#table.byteLength + this.starts.byteLength,
+      series: this.alive.length * perSeries + this.#table.byteLength + this.starts.byteLength + this.replicas.byteLength,
       labels: this.labelLists.byteLength + this.pairs.byteLength,
       postings: this.postings.byteLength,
       open_chunks: this.arena.byteLength,

@@ -47,9 +47,14 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
   const members = membersOf(head, shard, memory)
   const n = members.length
   const columns = new SeriesColumns(head, members, memory)
-  const publishers = state.publishers.map((publisher) => ({ ...publisher, refs: memory.add(publisher.refs.slice()) }))
+  const publishers = state.publishers.map((publisher) => ({
+    ...publisher,
+    refs: memory.add(publisher.refs.slice()),
+    replicas: publisher.replicas?.slice(),
+  }))
   const late = [...head.outOfOrder.entries(shard)]
   const starts = head.starts.isEmpty ? undefined : head.starts.state(members)
+  const replicas = head.replicas.state(members)
   const waiting = new Map<number, OpenHistogramChunk>()
   for (const [series, open] of head.openHistograms) if (head.shards[series] === shard) waiting.set(series, open)
   const histograms: { series: number; isFloat: boolean; bytes: Uint8Array }[] = []
@@ -110,7 +115,13 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
       ...state,
       ...(outOfOrder.length > 0 && { outOfOrder }),
       ...(starts !== undefined && { starts }),
-      publishers: publishers.map(({ id, lastSequence, refs }) => ({ id, lastSequence, refs: refs.length })),
+      ...(replicas !== undefined && { replicas }),
+      publishers: publishers.map(({ id, lastSequence, refs, replicas: byRef }) => ({
+        id,
+        lastSequence,
+        refs: refs.length,
+        ...(byRef !== undefined && { replicas: byRef }),
+      })),
       exemplars: state.exemplars.flatMap(({ series, exemplar }) =>
         localOf[series]! > 0 ? [{ series: localOf[series]! - 1, exemplar }] : [],
       ),

@@ -26,6 +26,7 @@ import { freeColumn } from '../../base/short-lived-columns.ts'
 import { OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { arenaBytesMax } from './columns.ts'
 import type { Exemplar } from './exemplars.ts'
+import type { HaReplicasState } from './ha-replicas.ts'
 import type { Head } from './head.ts'
 import { labelPageEntries } from './label-lists.ts'
 import type { LateState } from './out-of-order.ts'
@@ -41,7 +42,7 @@ const versionWithSizes = 2
 export const snapshotHeadBytes = 16
 const columnSections = 14
 
-export type PublisherState = Readonly<{ id: number; lastSequence: number; refs: Uint32Array }>
+export type PublisherState = Readonly<{ id: number; lastSequence: number; refs: Uint32Array; replicas?: Uint32Array | undefined }>
 /** The part of a shard's state that the head does not have. */
 export type ShardState = Readonly<{
   shard: number
@@ -67,13 +68,15 @@ export type ShardState = Readonly<{
 
 export type SnapshotMeta = Omit<ShardState, 'publishers'> &
   Readonly<{
-    publishers: readonly Readonly<{ id: number; lastSequence: number; refs: number }>[]
+    publishers: readonly Readonly<{ id: number; lastSequence: number; refs: number; replicas?: Uint32Array }>[]
     segments: readonly Readonly<{ file: number; used: number }>[]
     /** Whether there is a section with the creation times of series. */
     dated?: boolean
     histograms: readonly Readonly<{ series: number; isFloat: boolean; bytes: Uint8Array }>[]
     /** Missing if no start time is known. Older versions ignore it. */
     starts?: StartState
+    /** Missing if no series is from an HA pair. */
+    replicas?: HaReplicasState
     /**
      * For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have staleness markers.
      * Missing in older snapshots.
@@ -192,6 +195,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
   const { starts } = meta
   if (starts !== undefined && !(allBelow(starts.series, n) && starts.earlier.every(([series]) => isMember(series))))
     throw unfit('start times')
+  if (meta.replicas !== undefined && !allBelow(meta.replicas.series, n)) throw unfit('replicas')
   const histograms = meta.histograms.map(({ series, isFloat, bytes: data }) => ({
     series,
     chunk: OpenHistogramChunk.resume(isFloat, data),
@@ -223,6 +227,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
   })
   for (const { series, chunk: histogram } of histograms) head.restoreHistogram(first + series, histogram)
   if (starts !== undefined) head.starts.restore(first, starts)
+  if (meta.replicas !== undefined) head.replicas.restore(first, meta.replicas)
   for (const { chunks, ...state } of late) {
     let newest = 0
     for (let i = 0; i < chunks.length; i += 4) {
@@ -234,7 +239,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
   }
   head.minTime = Math.min(head.minTime, meta.minTime)
   head.maxTime = Math.max(head.maxTime, meta.maxTime, late.length === 0 ? -Infinity : head.outOfOrder.newestTime(shard))
-  const publishers = meta.publishers.map(({ id, lastSequence }, i) => {
+  const publishers = meta.publishers.map(({ id, lastSequence, replicas }, i) => {
     const refs = refsOf[i]!.slice()
     const { holders } = head
     for (let ref = 0; ref < refs.length; ref++) {
@@ -242,7 +247,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
       refs[ref]! += first
       holders[refs[ref]! - 1]!++
     }
-    return { id, lastSequence, refs }
+    return { id, lastSequence, refs, replicas: replicas?.slice() }
   })
   return {
     shard,

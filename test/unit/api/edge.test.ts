@@ -9,6 +9,7 @@ import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { startRig, withRig } from '../../support/fake-api-backend.ts'
 import { untilDelivered } from '../../support/loopback.ts'
+import { compressed, encodeV1 } from '../../support/remote-write.ts'
 
 /** Without fetch's own ideas of headers and decompression. */
 function raw(
@@ -360,6 +361,17 @@ describe('paths', () => {
       expect((await at('/prom/api/v1/labels'))[0]).toBe(200)
       expect((await at('/api/v1/labels'))[0]).toBe(404)
       expect(await at('/prom/api/v1/labels/')).toEqual([301, '/prom/api/v1/labels'])
+    }))
+
+  it('the write paths of other stores, with and without the prefix', () =>
+    withRig({ routePrefix: '/prometheus', enableRemoteWriteReceiver: true }, async ({ url, backend }) => {
+      const body = compressed(encodeV1([{ labels: [['__name__', 'm']], samples: [[1, 1]] }]))
+      const paths = ['/api/v1/write', '/api/v1/push', '/api/v1/receive', '/insert/0/prometheus/api/v1/write']
+      for (const path of paths.flatMap((one) => [one, `/prometheus${one}`]))
+        expect([path, (await raw(url + path, { method: 'POST', body })).status]).toEqual([path, 204])
+      expect(backend.appender.samples).toHaveLength(8)
+      for (const path of ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics'])
+        expect(String((await raw(url + path, { method: 'POST' })).body)).toContain('--web.enable-otlp-receiver')
     }))
 
   it('pages that Prometheus had in other places', () =>

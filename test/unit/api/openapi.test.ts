@@ -62,7 +62,8 @@ it('names every route, and none that is not there', async () => {
     .samples.map(({ labels }) => labels[labels.indexOf('handler') + 1]!)
   const routes = new Set(handlers.filter((handler) => handler.startsWith('/api/v1/') && !handler.includes('*')))
   const described = Object.keys(paths).map((path) => `/api/v1${path.replace(/\{([a-z]+)\}/g, ':$1')}`)
-  // OTLP answers 404 here; the document does not describe itself
+  // OTLP answers 404 here; the document describes neither itself nor the write paths of other stores
+  described.push('/api/v1/push', '/api/v1/receive', '/api/v1/otlp')
   expect([...routes].sort()).toEqual([...described, '/api/v1/openapi.yaml', '/api/v1/otlp/v1/metrics'].sort())
 })
 

@@ -1,0 +1,66 @@
+// What the receiver does with replica labels before samples reach the storage.
+import { expect, it } from 'vitest'
+import { allRead, decodeTable, encodeTable, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
+import { silentLogger as logger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { taggedReplica, untagged } from '../../../src/model/replica-tag.ts'
+import { compressed, encodeV1, RecordingAppender } from '../../support/remote-write.ts'
+
+function receiverOf(labels: string[]) {
+  const state = { isSupported: true, unexpected: [], replicas: [], appender: new RecordingAppender() }
+  const { appender } = state
+  const open = appender.openBytes.bind(appender)
+  appender.openBytes = (bytes) => {
+    const start = untagged(bytes, 0, bytes.length)
+    state.replicas.push(start === 0 ? 0 : taggedReplica(bytes, 0))
+    return open(bytes.subarray(start))
+  }
+  const replicas = { labels, isSupported: () => state.isSupported, onUnexpected: (label) => state.unexpected.push(label) }
+  const receiver = new WriteReceiver({ appender, accepted: [], metrics: new MetricsRegistry(), nowMs: () => 1, logger, seed: 1, replicas })
+  const send = (more) =>
+    receiver.receive(
+      'prometheus.WriteRequest',
+      compressed(encodeV1([{ labels: Object.entries({ __name__: 'm', ...more }), samples: [[1, 1]] }])),
+    )
+  return Object.assign(state, { send })
+}
+
+it('all configured labels are removed, and together they identify the replica', async () => {
+  const { send, appender, replicas, unexpected } = receiverOf(['pod', '__replica__'])
+  const sent = [
+    { __replica__: 'a' },
+    { __replica__: 'b' },
+    { __replica__: 'a', pod: 'p' },
+    { __replica__: 'a', z: '1' },
+    { pods: 'a', po: 'b' },
+  ]
+  for (const labels of sent) await send(labels)
+  expect(appender.series.map((labels) => labels.slice(2).join())).toEqual(['', '', '', 'z,1', 'po,b,pods,a'])
+  expect(replicas.map((replica) => replica && replicas.indexOf(replica) + 1)).toEqual([1, 2, 3, 1, 0])
+  expect(unexpected).toEqual([])
+})
+
+it('without configured labels nothing is removed, and a common one is reported once', async () => {
+  const { send, appender, unexpected } = receiverOf([])
+  for (const labels of [{ replica: 'a' }, { prometheus_replica: 'a' }, { __replica__: 'a' }]) await send(labels)
+  expect(appender.series.map((labels) => labels[2])).toEqual(['replica', 'prometheus_replica', '__replica__'])
+  expect(unexpected).toEqual(['prometheus_replica'])
+})
+
+it('a known series keeps its label until the whole hive is upgraded', async () => {
+  const receiver = receiverOf(['__replica__'])
+  for (const isSupported of [false, true, true]) await Object.assign(receiver, { isSupported }).send({ __replica__: 'a' })
+  expect(receiver.appender.samples).toEqual(['{__name__="m", __replica__="a"} 1 @1', '{__name__="m"} 1 @1', '{__name__="m"} 1 @1'])
+})
+
+it.each([
+  [{ state: 'member' }, false],
+  [{ state: 'draining' }, false],
+  [{ state: 'left' }, true],
+  [{ state: 'member', reads: 2 }, true],
+])('a hive with the node %j takes replica tags: %s', (node, expected) => {
+  const nodes = [node, { state: 'member', reads: 2 }].map((one, i) => ({ number: i + 1, name: '', zone: '', address: '', ...one }))
+  const table = decodeTable(encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 1, nodes, rows: [], work: [] }))
+  expect(allRead(table, recordFormats.replicaTags)).toBe(expected)
+})
