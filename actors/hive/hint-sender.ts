@@ -151,7 +151,7 @@ export async function showHinted(workers: HintSenderDependencies['workers'], { r
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(
     shards.map((shard) =>
-      workers.requestOwner(shard, operations.showEarly, {
+      workers.requestOwner(shard, operations.addHints, {
         shard,
         after: after.filter((one) => one.shard === shard),
         records: records.flatMap((one) => (one.shard === shard ? [one.record] : [])),

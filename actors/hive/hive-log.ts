@@ -1,7 +1,8 @@
 // A node's access to the shard logs in NATS JetStream. A record that NATS has not accepted within a second is spooled to disk and sent
 // later (spool.ts); shards drop duplicates. NATS may also lose records that it has accepted, so the writer keeps each one until a replica
 // has applied it. When a new log replaces a lost one, the writer resends these records. It first announces the labels of its open series
-// again, because the replica that the new log continues from may not know them.
+// again, because the replica that the new log continues from may not know them. A superseded process resends its records in the same way,
+// under another publisher id (fenced-exit.ts).
 //
 // The class also tracks whether NATS responds, and which records this node still needs. The logs are trimmed in trimming.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -10,7 +11,7 @@ import { appendAll } from '../../src/base/append-all.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { isRepeatable } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/main/appender.ts'
-import type { HintedRecord } from '../storage-shard/shared/operations.ts'
+import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 import { ConfirmedEnds } from './confirmed-ends.ts'
 import type { ReceivedRecords } from './received-records.ts'
 import type { Spool } from './spool.ts'
@@ -62,6 +63,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #announcer: Announcer | null = null
   /** By shard: first offset of the current log. */
   readonly #logs: number[] = []
+  /** By shard: how often resending has begun. A record that was in flight meanwhile is sent again. */
+  readonly #resends: number[] = []
+  /** The id under which this node's records are sent, if not its own. */
+  #alias: number | null = null
   /** Shards whose series must be announced again, because the log was replaced or a replica started in the middle of it. */
   readonly #unannounced = new Set<number>()
   /** Called when this node no longer needs the oldest records of a log. */
@@ -149,10 +154,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (!spool.holds(shard) && this.#hasLost(shard) && !(await this.#sendLost(shard)))
       return { kind: 'full', why: 'records that NATS has lost wait for free space on this disk' }
     for (let waitMs = retryMs; !spool.holds(shard); waitMs *= 2) {
-      const log = this.#logs[shard]
+      const resends = this.#resends[shard]
       const outcome = await this.send(shard, record, first)
       // The log was replaced meanwhile, and the record may have gone to the lost one.
-      if (log !== this.#logs[shard]) continue
+      if (resends !== this.#resends[shard]) continue
       // Use the start of the first attempt, because a retry may return that attempt's offset.
       if (outcome.kind === 'ok') this.confirmed.confirm(shard, outcome.offset, startMs)
       if (outcome.kind === 'ok')
@@ -201,7 +206,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   async #keepUnheard(shard: number): Promise<void> {
     const unheard = this.#unheard[shard]?.splice(0) ?? []
     if (unheard.length === 0) return
-    const log = this.#logs[shard]
+    const resends = this.#resends[shard]
     const keep = ({ record, offset }: Unheard): Promise<AppendOutcome> =>
       this.#spool!.keep(shard, record.bytes, record, offset < Infinity ? offset : null)
     const outcomes = await Promise.all(unheard.map(keep))
@@ -210,7 +215,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     // Records that do not fit in the spool stay in memory.
     const left = unheard.filter(({ offset }, i) => outcomes[i]!.kind !== 'ok' && offset > (this.#applied[shard] ?? 0))
     if (left.length === 0) return
-    const again = log === this.#logs[shard] ? left : left.map((one) => ({ ...one, offset: Infinity }))
+    const again = resends === this.#resends[shard] ? left : left.map((one) => ({ ...one, offset: Infinity }))
     this.#unheard[shard] = [...again, ...(this.#unheard[shard] ?? [])]
     if (!this.#isWatching) this.#watchLater()
   }
@@ -242,13 +247,39 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (before === first) return
     this.#logs[shard] = first
     this.#log.expect(shard, first)
-    if (before === undefined) return
+    if (before !== undefined) void this.#resend(shard, this.#fresh[shard]?.splice(0)).then(() => this.#announcer?.replaced(shard, first))
+  }
+
+  /** Announces the open series again, and resends the given applied records and all unapplied ones. Resolves when they are spooled. */
+  #resend(shard: number, applied: readonly Unheard[] = []): Promise<void> {
+    this.#resends[shard] = (this.#resends[shard] ?? 0) + 1
     this.#unannounced.add(shard)
     this.#written[shard] = 0
     this.#spool?.again(shard)
-    const unheard = [...(this.#fresh[shard]?.splice(0) ?? []), ...(this.#unheard[shard] ?? [])]
-    this.#unheard[shard] = unheard.map((one) => ({ ...one, offset: Infinity }))
-    void this.#keepUnheard(shard).then(() => this.#announcer?.replaced(shard, first))
+    this.#unheard[shard] = [...applied, ...(this.#unheard[shard] ?? [])].map((one) => ({ ...one, offset: Infinity }))
+    return this.#keepUnheard(shard)
+  }
+
+  /** Resends all unapplied records, and sends all later ones, as another publisher. */
+  async resendAs(publisher: number): Promise<void> {
+    this.#alias = publisher
+    await Promise.all(this.#logs.map((_, shard) => this.#resend(shard)))
+  }
+
+  /** Whether NATS has accepted all records. Tries to send those that did not fit in the spool. */
+  async isFlushed(): Promise<boolean> {
+    const flushed = await Promise.all(this.#logs.map(async (_, shard) => !this.#spool!.holds(shard) && (await this.#sendLost(shard))))
+    return !flushed.includes(false)
+  }
+
+  /** This node's records that no replica has acked, in order, preceded by the announcements that they depend on. */
+  async unapplied(shard: number): Promise<HintedRecord[]> {
+    await this.#keepUnheard(shard)
+    const records: HintedRecord[] = []
+    for await (const record of this.#spool!.unapplied(shard, 0)) records.push(record)
+    for (const { record } of this.#unheard[shard] ?? []) records.push(record)
+    const at = records.findIndex(({ publisher }) => publisher === this.#announcer?.publisher)
+    return at < 0 ? records : [...records.slice(0, at), ...this.#announcementsFor(shard, records[at]!), ...records.slice(at)]
   }
 
   /** First offset of a shard's current log. */
@@ -287,7 +318,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** Sends a record to NATS once, without retrying or spooling. */
   async send(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
     const startMs = this.#clock.monotonicMs()
-    const outcome = (await this.#announce(shard, id)) ?? (await this.#log.append(shard, record, id))
+    const isOwn = id.publisher === this.#announcer?.publisher
+    const publisher = isOwn ? (this.#alias ?? id.publisher) : id.publisher
+    const failed = isOwn && this.#unannounced.has(shard) ? await this.#announce(shard, id, publisher) : null
+    const outcome = failed ?? (await this.#log.append(shard, record, { publisher, sequence: id.sequence }))
     const isAnswered = outcome.kind === 'ok' || outcome.kind === 'full'
     this.#answered(isAnswered)
     this.#untakenSinceMs = isAnswered ? Infinity : Math.min(this.#untakenSinceMs, startMs)
@@ -297,22 +331,21 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return outcome
   }
 
-  /** If required, announces the series that were open before this record. Returns the failed outcome, or null to proceed. */
-  async #announce(
-    shard: number,
-    { publisher, sequence }: Readonly<{ publisher: number; sequence: number }>,
-  ): Promise<AppendOutcome | null> {
-    const announcer = this.#announcer
-    if (!this.#unannounced.has(shard) || announcer === null || announcer.publisher !== publisher) return null
-    const first = this.#logs[shard]
-    const records = announcer.announcementsBefore(shard, Math.floor(sequence / 2))
-    for (const [i, record] of records.entries()) {
-      // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
-      const outcome = await this.#log.append(shard, record, { publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1) })
+  /** Announces the series that were open before a record. Returns the failed outcome, or null to proceed. */
+  async #announce(shard: number, id: RecordId, publisher: number): Promise<AppendOutcome | null> {
+    const resends = this.#resends[shard]
+    for (const { sequence, bytes } of this.#announcementsFor(shard, id)) {
+      const outcome = await this.#log.append(shard, bytes, { publisher, sequence })
       if (outcome.kind !== 'ok') return outcome
     }
-    if (first === this.#logs[shard]) this.#unannounced.delete(shard)
+    if (resends === this.#resends[shard]) this.#unannounced.delete(shard)
     return null
+  }
+
+  #announcementsFor(shard: number, { publisher, sequence }: RecordId): HintedRecord[] {
+    const records = this.#announcer!.announcementsBefore(shard, Math.floor(sequence / 2))
+    // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
+    return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
   }
 
   /** Whether NATS has recently rejected records because a log was full. */

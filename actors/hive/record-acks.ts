@@ -4,18 +4,25 @@
 // Two rules cover a change of leader. The old leader keeps sending acks for a while, because the new one may have a large backlog. The new
 // leader holds its acks until the old one has stepped down or timed out: a leader that was just partitioned still serves queries, and would
 // omit acknowledged samples without a warning.
+//
+// An ack also names the newest incarnation of the writer's node that the replica knows. A superseded writer thus learns that it is fenced
+// before it can take an ack, even one for another process, as proof that its own records were applied.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { unresponsiveMs } from '../membership/liveness.ts'
 import { acknowledgerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
+import { supersededBy } from '../storage-shard/shared/refusals.ts'
 import type { HiveLog } from './hive-log.ts'
 
 /** `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject. */
 export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean) => void
 type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
-/** Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it. */
-type AckBatch = { offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
+/**
+ * Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it.
+ * Older versions send no `epoch`.
+ */
+type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
 /** How long a former leader keeps sending acks. It must be less than `settledMs`, after which queries trust the new leader. */
 const ackGraceMs = 8_000
@@ -48,11 +55,18 @@ export class RecordAcks {
     this.#bus = bus
     this.#membership = membership
     this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
-      const { offsets, refusals, partial = [] } = body as AckBatch
+      const { epoch = 0, offsets, refusals, partial = [] } = body as AckBatch
+      if (!this.#isCurrent(epoch)) return
       const refused = new Map(refusals)
       const unsure = new Set(partial)
       for (let i = 0; i < offsets.length; i += 2) this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i))
     })
+  }
+
+  /** Whether this process is still the newest incarnation of its node, given an epoch that a replica has seen. */
+  #isCurrent(epoch: number): boolean {
+    this.#membership.noteEpoch(epoch)
+    return this.#membership.fence === null
   }
 
   /** Sets the handler for acks of this node's own records. */
@@ -117,16 +131,20 @@ export class RecordAcks {
   }
 
   #appliedNow(...[shard, offset, refusals, publisher, isPartial]: Applied): void {
-    const { number } = this.#membership
+    const { number, fence } = this.#membership
+    // This replica is about to be sealed or abandoned, so writers must keep their records.
+    if (fence !== null) return
     const nowMs = this.#clock.monotonicMs()
     if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
     else if (!(nowMs - this.#leaderMs[shard]! < ackGraceMs)) return
     const writer = Math.floor(publisher / publisherEpochs)
-    if (writer === number) return this.#onApplied(shard, offset, refusals, isPartial)
+    const epoch = supersededBy(refusals) || publisher % publisherEpochs
+    if (writer === number) return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial) : undefined
     if (writer === 0) return
     if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
     let acks = this.#waiting.get(writer)
     if (acks === undefined) this.#waiting.set(writer, (acks = { offsets: [], refusals: [] }))
+    acks.epoch = Math.max(acks.epoch ?? 0, epoch)
     if (refusals !== null) acks.refusals.push([acks.offsets.length, refusals])
     if (isPartial) (acks.partial ??= []).push(acks.offsets.length)
     acks.offsets.push(shard, offset)

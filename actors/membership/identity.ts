@@ -2,6 +2,7 @@
 // the hive's name and the node's number.
 //
 //   ‹data›/promhive/member.json   {hive, called, number}
+//   ‹data›/promhive/epoch         the highest epoch of this node that is known here
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, object, text } from '../../src/base/shape.ts'
@@ -29,4 +30,13 @@ export function readIdentity(disk: Disk, directory: string): Identity | null {
 export function writeIdentity(disk: Disk, directory: string, identity: Identity): void {
   const path = `${directory}/member.json`
   replaceFile(disk, path, utf8Bytes(JSON.stringify(identity) + '\n'))
+}
+
+export function readEpoch(disk: Disk, directory: string): number {
+  const path = `${directory}/epoch`
+  return disk.exists(path) ? Number(utf8Text(disk.read(path))) || 0 : 0
+}
+
+export function writeEpoch(disk: Disk, directory: string, epoch: number): void {
+  replaceFile(disk, `${directory}/epoch`, utf8Bytes(`${epoch}\n`))
 }

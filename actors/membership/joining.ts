@@ -8,7 +8,7 @@ import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, recordFormats, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, recordFormats, scopeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable } from './local-table.ts'
 
@@ -61,7 +61,10 @@ export async function join(
     deps.logger.warn({ err: messageOf(thrown) }, 'NATS is down: this node starts with the table it has kept')
     return { number: known.number, localTable }
   }
-  if (known !== null && found !== null && found.hive !== known.hive)
+  // Two hives of one name merge by themselves, unless this node has lost its table, or both use the same streams.
+  const other = localTable.foreign ?? found
+  const own = localTable.table
+  if (known !== null && other !== null && other.hive !== known.hive && (own === other || scopeOf(own!) === scopeOf(other)))
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
@@ -78,7 +81,7 @@ export async function join(
     )
   }
   if (found === null) {
-    const first = firstTable(options, deps.random)
+    const first = firstTable(options, deps)
     await untilAvailable(deps, () => localTable.found(first), joinDeadlineMs)
     await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
   }
@@ -96,18 +99,25 @@ export async function join(
   return { number, localTable }
 }
 
-function firstTable({ shards, copies, workSlots = slotsDefault }: MembershipOptions, random: Random): ClusterTable {
-  const hex = (count: number): string => Array.from(random.bytes(count), (byte) => byte.toString(16).padStart(2, '0')).join('')
+function firstTable(
+  { shards, copies, workSlots = slotsDefault }: MembershipOptions,
+  { random, clock }: MembershipDependencies,
+): ClusterTable {
   return {
     format: tableFormat,
     revision: 1,
-    hive: hex(8),
-    secret: hex(32),
+    hive: randomHex(random, 8),
+    foundedMs: Math.max(0, Math.round(clock.nowMs())),
+    secret: randomHex(random, 32),
     copies,
     nodes: [],
     rows: Array.from({ length: shards }, () => ({ ready: [], learning: [] })),
     work: Array.from({ length: workSlots }, () => 0),
   }
+}
+
+export function randomHex(random: Random, bytes: number): string {
+  return Buffer.from(random.bytes(bytes)).toString('hex')
 }
 
 export function reachedBy({ address, reachedBy: now }: MembershipOptions): ReachedBy {
@@ -146,6 +156,7 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
       certificate,
       reads: recordFormats.newest,
       state,
+      incarnation: before?.incarnation,
     }
     if (before !== undefined && JSON.stringify(before) === JSON.stringify(node)) return null
     const isFirst = table.nodes.length === 0

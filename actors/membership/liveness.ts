@@ -24,6 +24,8 @@ export type Heartbeat = Readonly<{
   unseen?: readonly string[]
   /** The shards that this node believes it leads. Older versions omit the field. */
   firsts?: readonly number[]
+  /** The epoch of the sender's incarnation. Older versions omit the field, and so does a process that is still starting. */
+  epoch?: number
   /** Revision of this node's table. Older versions omit the field. */
   revision?: number
   /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */

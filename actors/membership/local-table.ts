@@ -11,6 +11,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { replaceFile, type Disk } from '../../src/ports/disk.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
 
 export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
 
@@ -37,6 +38,8 @@ export class LocalTable {
   /** When NATS last responded to a read, and when it first did so after its last outage. */
   #answeredMs: number
   #backMs = -Infinity
+  /** Why this process may not write the table; null if it may. It is checked against the table that a write would replace. */
+  refusal: () => string | null = () => null
 
   /** @param isMember whether this node has been in the hive before. */
   constructor(deps: LocalTableDependencies, isMember: boolean) {
@@ -58,13 +61,20 @@ export class LocalTable {
   }
 
   /**
-   * Whether NATS has no table although this node knows one. A table from before a restore on other servers counts as missing, too:
+   * Whether NATS has no table of this hive although this node knows one.
+   * A table from before a restore on other servers counts as missing, too:
    * overwriting it with the restored one would leave two tables that change independently.
    */
   get isMissing(): boolean {
     const [own, served] = [this.#table, this.#served]
     if (own === null || served === undefined) return false
-    return served === null || (served.hive === own.hive && own.revision - served.revision > revisionsAhead / 2)
+    return served === null || served.hive !== own.hive || own.revision - served.revision > revisionsAhead / 2
+  }
+
+  /** The table of another hive of the same name, if NATS has that in place of this hive's. */
+  get foreign(): ClusterTable | null {
+    const served = this.#served ?? null
+    return served !== null && served.hive !== this.#table?.hive ? served : null
   }
 
   /** For how long NATS has been responding since its last outage; 0 during an outage. */
@@ -106,6 +116,8 @@ export class LocalTable {
    * the outcome is unknown.
    */
   async found(table: ClusterTable): Promise<boolean> {
+    assertTable(table)
+    this.#checkFence()
     const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
     this.#version = version
@@ -127,6 +139,7 @@ export class LocalTable {
     const { clock, table } = this.#deps
     const endMs = clock.monotonicMs() + deadlineMs
     for (;;) {
+      this.#checkFence()
       try {
         if (this.#served === undefined) await this.refresh()
         // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS servers.
@@ -136,6 +149,8 @@ export class LocalTable {
         const changed = step(known)
         if (changed === null) return
         const next = { ...known, ...changed, revision: known.revision + 1 }
+        assertChange(known, next)
+        this.#checkFence()
         const version = await table.write(encodeTable(next), this.#version)
         if (version !== null) {
           this.#version = version
@@ -151,6 +166,11 @@ export class LocalTable {
         await this.refresh().catch(() => {})
       }
     }
+  }
+
+  #checkFence(): void {
+    const why = this.refusal()
+    if (why !== null) throw new PromhiveError('UNAVAILABLE', `cannot change the table of the hive: ${why}`)
   }
 
   #hear({ version, value }: TableValue): void {
@@ -174,7 +194,10 @@ export class LocalTable {
   }
 
   #adopt(table: ClusterTable): void {
-    if (this.#table !== null && (table.hive !== this.#table.hive || table.revision <= this.#table.revision)) return
+    // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
+    const isStale = table.hive === this.#table?.hive ? table.revision <= this.#table.revision : this.#table !== null && this.#isKept
+    if (isStale) return
+    assertTable(table)
     this.#table = table
     if (this.#isKept) this.#save()
     for (const handler of this.#handlers) handler(table)

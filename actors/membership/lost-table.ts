@@ -1,10 +1,11 @@
 // Restores the hive's table when this node's NATS servers do not have it. Either they have lost their data, or the hive has moved to other
 // servers, so the node counts as partitioned and queries the other members by HTTP. If none of them is connected to servers with the table,
-// it writes its own saved table to NATS.
+// it writes its own saved table to NATS. That also replaces the table of a younger hive of the same name, whose nodes then join this one.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
+import { isOlder } from '../../protocols/bus/cluster-table.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
 
 /**
@@ -76,7 +77,7 @@ export class LostTable {
       this.#elsewhereMs = this.#clock.monotonicMs()
       this.#hasWarned = false
       // NATS has lost the latest changes. An empty change writes this node's newer table back.
-      if (found.hive === own.hive && found.revision < own.revision) await localTable.change(() => ({}), 0)
+      if (found.revision < own.revision) await localTable.change(() => ({}), 0)
       return
     }
     if (!this.#hasWarned) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore
@@ -92,6 +93,7 @@ export class LostTable {
     // another node may have restored it meanwhile
     if (!localTable.isMissing) return
     const table = localTable.table!
+    if (localTable.foreign !== null && !isOlder(table, localTable.foreign)) return
     if (await localTable.found({ ...table, revision: table.revision + revisionsAhead }))
       this.#logger.warn({ hive: table.hive }, 'NATS has lost the table of the hive: restoring it from this node')
   }

@@ -2,6 +2,7 @@
 // this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { FindOthers } from './lost-table.ts'
+import type { Fence } from './member-machine.ts'
 
 /** Says which targets and rule groups this node is responsible for. Their keys are hashed into slots, and each slot has one owner. */
 export interface WorkShare {
@@ -42,8 +43,17 @@ export interface Membership {
   readonly work: WorkShare
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
-  /** Whether an established member knows that this node has joined, so that it may accept writes (admission.ts). */
+  /** Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts). */
   readonly isAdmitted: boolean
+  /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */
+  readonly fence: Readonly<{ kind: Fence; why: string }> | null
+  /**
+   * Makes this process the newest incarnation of its node, which fences all others. Returns its epoch.
+   * @param newest the highest epoch that the local replicas have seen.
+   */
+  incarnate(newest: number): number
+  /** Reports that an incarnation of this node with the given epoch exists. If it is newer, this process is fenced. */
+  noteEpoch(epoch: number): void
   /** For how long this node has been receiving its own heartbeats through NATS without interruption. */
   readonly connectedForMs: number
   /** For how long heartbeats of all nodes have arrived without a gap. If this node missed some, others probably missed its own. */

@@ -1,15 +1,29 @@
 // Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
 // heartbeats which shards it leads and which work it owns. The live member with the lowest number is also the planner: it reassigns shards
 // and work when nodes join, leave or fail. Two planners at once are harmless, because the table changes by compare-and-set.
-import { PromhiveError } from '../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import { planPartial, withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, recordFormats, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import { Admission } from './admission.ts'
-import { hereSubject, join, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
+import type { Bus } from '../../cluster/ports.ts'
+import {
+  isOlder,
+  nodeOf,
+  recordFormats,
+  scopeOf,
+  type ClusterNode,
+  type ClusterTable,
+  type Incarnation,
+  type TableRow,
+} from '../../protocols/bus/cluster-table.ts'
+import { assertPlan } from '../../protocols/bus/table-invariants.ts'
+import { LifeCycle } from '../runtime/life-cycle.ts'
+import { readEpoch, writeEpoch } from './identity.ts'
+import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
+import { scopedBus } from './scoped-bus.ts'
+import { hereSubject, join, randomHex, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, lostMs, unresponsiveMs, type Heartbeat } from './liveness.ts'
 import { leaderOf, type Membership } from './membership.ts'
@@ -35,10 +49,18 @@ const skewMaxMs = 1_000
 export class NodeMembership implements Membership {
   readonly number: number
   readonly work: OwnWork
+  /** Reaches the nodes of this hive, and not those of another one with the same name. */
+  readonly bus: Bus
+  fence: Membership['fence'] = null
   readonly #deps: MembershipDependencies
   readonly #localTable: LocalTable
   readonly #liveness: Liveness
-  readonly #admission: Admission
+  readonly #directory: string
+  readonly #life = new LifeCycle(memberMachine)
+  /** Revision of the first table that this node saw after it started, or after it was taken back into the hive. */
+  #joinedRevision: number
+  /** Null until the storage is open. A process that fails to start must not fence one that is running. */
+  #incarnation: Incarnation | null = null
   readonly #handlers = new Set<() => void>()
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
@@ -54,7 +76,7 @@ export class NodeMembership implements Membership {
   #endedMs: number | null = null
   #timer: Timer | null = null
   readonly #reachedBy: () => ReachedBy
-  #isPublishingAddress = false
+  #isPublishingEntry = false
   #planning = false
   /** The last state that needed no change, remembered so that the planner does not recompute it every second. */
   #settled: Readonly<{ table: ClusterTable; there: string; untilMs: number }> | null = null
@@ -68,12 +90,15 @@ export class NodeMembership implements Membership {
     this.#deps = deps
     this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
-    this.#admission = new Admission(number, this.table)
+    this.#directory = options.directory
+    this.#joinedRevision = this.table.revision
+    this.bus = scopedBus(deps.bus, scopeOf(this.table))
+    localTable.refusal = () => this.fence?.why ?? null
     this.work = new OwnWork(number, deps.clock)
     this.#lost = new LostTable(number, localTable, deps)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#endings = [
-      deps.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
+      this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
       localTable.onChange(() => this.#changed()),
     ]
@@ -86,9 +111,9 @@ export class NodeMembership implements Membership {
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
     const { number, localTable } = await join(options, deps)
     const membership = new NodeMembership(number, localTable, options, deps)
-    for (let waitedMs = 0; !membership.isAdmitted && waitedMs < admissionWaitMs; waitedMs += admissionPollMs)
+    for (let waitedMs = 0; membership.#life.state === 'joining' && waitedMs < admissionWaitMs; waitedMs += admissionPollMs)
       await deps.clock.sleep(admissionPollMs)
-    if (!membership.isAdmitted)
+    if (membership.#life.state === 'joining')
       deps.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
     return membership
   }
@@ -102,11 +127,58 @@ export class NodeMembership implements Membership {
   }
 
   get isPartitioned(): boolean {
-    return this.#liveness.isPartitioned || this.#localTable.isMissing
+    return this.#liveness.isPartitioned || this.#localTable.isMissing || this.fence !== null
   }
 
   get isAdmitted(): boolean {
-    return this.#admission.isAdmitted
+    return this.#life.hasTag('admitted')
+  }
+
+  /** The epoch is the time in seconds, unless that is not above all known epochs. The claim in the table follows as soon as NATS allows. */
+  incarnate(newest: number): number {
+    const { disk, clock, random } = this.#deps
+    const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
+    const epoch = Math.max(readEpoch(disk, this.#directory), claimed, newest, Math.floor(clock.nowMs() / 1000)) + 1
+    writeEpoch(disk, this.#directory, epoch)
+    this.#incarnation = { epoch, id: randomHex(random, 4) }
+    void this.#publishEntry()
+    return epoch
+  }
+
+  noteEpoch(epoch: number): void {
+    if (epoch > (this.#incarnation?.epoch ?? Infinity)) this.#supersede(epoch)
+  }
+
+  #supersede(epoch: number): void {
+    if (this.fence !== null) return
+    try {
+      // The next start on this directory must outrank that incarnation, whatever the clock says.
+      writeEpoch(this.#deps.disk, this.#directory, epoch)
+    } catch (thrown) {
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot store the epoch of this node')
+    }
+    this.#fence('superseded', 'a newer process has started as this node, probably on a copy of its data directory')
+  }
+
+  #fence(kind: Fence, why: string): void {
+    if (!this.#life.send({ type: kind })) return
+    this.fence = { kind, why }
+    this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
+    for (const handler of this.#handlers) handler()
+  }
+
+  /** Advances the life cycle by what the table says about this node. */
+  #followTable(): void {
+    const { table, number } = this
+    const { state, incarnation: claimed } = nodeOf(table, number) ?? { state: 'left' }
+    const own = this.#incarnation
+    if (own !== null && claimed !== undefined && claimed.epoch >= own.epoch && claimed.id !== own.id) this.#supersede(claimed.epoch)
+    const { foreign } = this.#localTable
+    if (foreign !== null && isOlder(foreign, table))
+      this.#fence('displaced', 'an older hive of the same name has returned, and this node joins it')
+    if (this.#life.send({ type: state }) && this.#life.state === 'joining') this.#joinedRevision = table.revision
+    if (this.#life.state === 'joining' && needsNoAdmission(table, number, (node) => this.sinceHeartbeatMs(node) > lostMs))
+      this.#life.send({ type: 'admitted' })
   }
 
   /** Whether JetStream is not responding. A NATS server without quorum still relays core messages, such as heartbeats. */
@@ -226,7 +298,7 @@ export class NodeMembership implements Membership {
   async leave(): Promise<void> {
     const { clock } = this.#deps
     const isLast = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
-    while (nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
+    while (this.fence === null && nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
       // If NATS is unavailable, the next iteration tries again.
       await this.drain(this.number).catch(() => {})
       await clock.sleep(heartbeatEveryMs)
@@ -275,26 +347,29 @@ export class NodeMembership implements Membership {
     if (this.#stopped) return
     this.#sendHeartbeat()
     this.#checkForChanges()
-    this.#admission.poll(this.table, (node) => this.sinceHeartbeatMs(node))
+    this.#followTable()
+    if (this.fence !== null) return
     void this.#lost.poll()
     void this.#unreached.poll(this)
-    void this.#publishAddress()
+    void this.#publishEntry()
     void this.#plan()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
   }
 
   #sendHeartbeat(): void {
+    if (this.fence !== null) return
     const unseen = this.#unseen()
     const heartbeat: Heartbeat = {
       number: this.number,
       configuration: this.#shared,
       ...(unseen.length > 0 && { unseen }),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
+      ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
       firsts: this.#ledShards,
       revision: this.table.revision,
       wallMs: this.#deps.clock.nowMs(),
     }
-    this.#deps.bus.publish(heartbeatSubject, { body: heartbeat })
+    this.bus.publish(heartbeatSubject, { body: heartbeat })
   }
 
   /**
@@ -308,8 +383,13 @@ export class NodeMembership implements Membership {
   #hear(heartbeat: Heartbeat): void {
     // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for liveness.
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
+    const { number, epoch, revision = Infinity } = heartbeat
+    if (number === this.number) this.noteEpoch(epoch ?? 0)
+    // A superseded process that has not noticed yet says nothing about its node.
+    if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
     this.#liveness.hear(heartbeat)
-    this.#admission.hear(heartbeat, this.table)
+    if (this.#life.state === 'joining' && revision >= this.#joinedRevision && isEstablished(this.table, number))
+      this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)
     const skewMs = this.#liveness.skewMs(heartbeat.number)
     const isSkewed = heartbeat.number !== this.number && Math.abs(skewMs) > skewMaxMs
@@ -342,7 +422,7 @@ export class NodeMembership implements Membership {
   #changed(): void {
     const { table } = this
     this.#alive = this.#there()
-    this.#admission.poll(table, (node) => this.sinceHeartbeatMs(node))
+    this.#followTable()
     this.#logUnresponsive()
     this.#announceLeadership()
     const shared = this.#shared
@@ -409,23 +489,25 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Writes a changed address or certificate to the table. Until then, other nodes cannot reach this one by HTTP. */
-  async #publishAddress(): Promise<void> {
-    if (this.#isPublishingAddress) return
+  /** Keeps this node's entry in the table up to date: its incarnation, and the address and certificate by which others reach it. */
+  async #publishEntry(): Promise<void> {
+    if (this.#isPublishingEntry) return
     const { address, certificate } = this.#reachedBy()
-    // An older release drops this field whenever it changes the table.
+    // An older release drops `reads` and `incarnation` whenever it changes the table.
     const reads = recordFormats.newest
-    const change = ({ nodes }: ClusterTable): Partial<ClusterTable> | null =>
-      nodes.some(
-        (node) => node.number === this.number && (node.address !== address || node.certificate !== certificate || node.reads !== reads),
-      )
-        ? { nodes: nodes.map((node) => (node.number === this.number ? { ...node, address, certificate, reads } : node)) }
-        : null
+    const change = (table: ClusterTable): Partial<ClusterTable> | null => {
+      const entry = nodeOf(table, this.number)
+      const incarnation = this.#incarnation ?? entry?.incarnation
+      if (entry === undefined || this.fence !== null) return null
+      const isReached = entry.address === address && entry.certificate === certificate
+      if (isReached && entry.reads === reads && entry.incarnation?.id === incarnation?.id) return null
+      return { nodes: table.nodes.map((node) => (node === entry ? { ...entry, address, certificate, reads, incarnation } : node)) }
+    }
     if (change(this.table) === null) return
-    this.#isPublishingAddress = true
+    this.#isPublishingEntry = true
     // If NATS is unavailable, the next heartbeat tries again.
     await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
-    this.#isPublishingAddress = false
+    this.#isPublishingEntry = false
   }
 
   /**
@@ -462,6 +544,7 @@ export class NodeMembership implements Membership {
   #next(table: ClusterTable): Partial<ClusterTable> | null {
     const isThere = (node: number): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
     const rows = planPartial(table, planShards(table, isThere), (node) => this.isAlive(node), isThere)
+    assertPlan(table.rows, rows)
     const work = planWork(table, (node) => this.isAlive(node), this.#weights())
     const holds = (node: number): boolean =>
       rows.some(({ ready, learning, partial }) => ready.includes(node) || learning.includes(node) || partial?.includes(node) === true)

@@ -8,15 +8,23 @@ import { lastMessage } from './last-message.ts'
 import { NatsLink } from './link.ts'
 import { openNatsLog } from './log.ts'
 import { NatsCounts } from './metrics.ts'
-import { hiveNames } from './names.ts'
+import { hiveNames, type HiveNames } from './names.ts'
 import { Streams } from './streams.ts'
 import { natsTable } from './table.ts'
 
+/** The streams that belong to one hive. */
+export interface HiveStreams {
+  readonly log: SharedLog
+  sent(name: SentName): VersionedValue
+  /** Deletes the streams from NATS. */
+  remove(): Promise<void>
+}
+
 export interface NatsHive {
   readonly bus: Bus
-  readonly log: SharedLog
   readonly table: Table
-  sent(name: SentName): VersionedValue
+  /** Opens the streams of the hive that the table names. @param scope see `scopeOf`. */
+  streamsOf(scope: string): Promise<HiveStreams>
   readonly link: NatsLink
   metrics(): MetricFamily[]
   close(): Promise<void>
@@ -30,28 +38,42 @@ export async function openNatsHive(options: NatsOptions, process: string): Promi
   const names = hiveNames(options.hive)
   const link = await NatsLink.open(options)
   const counts = new NatsCounts(link)
-  const log = await openNatsLog(link, names, counts)
+  const logs: SharedLog[] = []
   const table = natsTable(link, names)
+  return {
+    bus: natsBus(link, names, process),
+    table,
+    async streamsOf(scope) {
+      const streams = await openStreams(link, hiveNames(options.hive, scope), counts)
+      logs.push(streams.log)
+      return streams
+    },
+    link,
+    metrics: () => counts.families(),
+    async close() {
+      await Promise.all(logs.map((log) => log.close()))
+      table.close()
+      await link.close()
+    },
+  }
+}
+
+async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts): Promise<HiveStreams> {
   const streams = new Streams(link)
   const config = { subjects: [names.sentSubject('*')], discard: DiscardPolicy.Old, max_msgs_per_subject: 1 }
   return {
-    bus: natsBus(link, names, process),
-    log,
-    table,
+    log: await openNatsLog(link, names, counts),
     sent: (name) =>
       lastMessage(link, streams, {
         what: name === 'alerts' ? 'which alerts fire' : 'how far remote write has come',
         stream: names.sentStream,
         subject: names.sentSubject(name),
         config,
-        isBesideOthers: true,
+        isShared: true,
       }),
-    link,
-    metrics: () => counts.families(),
-    async close() {
-      await log.close()
-      table.close()
-      await link.close()
+    async remove() {
+      for (const subject of [names.logSubject('*'), names.sentSubject('*')])
+        for await (const name of link.manager.streams.names(subject)) await link.manager.streams.delete(name)
     },
   }
 }

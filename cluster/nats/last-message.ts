@@ -21,15 +21,15 @@ export type LastMessageOptions = Readonly<{
   subject: string
   config: Partial<StreamConfig> & { subjects: string[] }
   /** Whether the stream holds other subjects too, so that the version must be compared per subject. */
-  isBesideOthers: boolean
+  isShared: boolean
 }>
 
 export function lastMessage(
   link: NatsLink,
   streams: Streams,
-  { what, stream, subject, config, isBesideOthers }: LastMessageOptions,
+  { what, stream, subject, config, isShared }: LastMessageOptions,
 ): VersionedValue {
-  const header = isBesideOthers ? 'Nats-Expected-Last-Subject-Sequence' : 'Nats-Expected-Last-Sequence'
+  const header = isShared ? 'Nats-Expected-Last-Subject-Sequence' : 'Nats-Expected-Last-Sequence'
   return {
     async read(): Promise<TableValue | null> {
       try {

@@ -46,7 +46,7 @@ class NatsLog implements SharedLog {
 
   async learn(): Promise<void> {
     try {
-      for await (const { config, state } of this.#link.manager.streams.list(`${this.#names.root}.log.*`)) {
+      for await (const { config, state } of this.#link.manager.streams.list(this.#names.logSubject('*'))) {
         const shard = this.#names.shardOf(config.name)
         if (shard !== null) this.#ends.refreshed(shard, { first: Math.max(1, state.first_seq), end: state.last_seq })
       }

@@ -7,6 +7,8 @@
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          responses of other nodes
 //   promhive.<hive>.inbox.…          responses of NATS itself
+// In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share records. Hives that release
+// 0.1 founded have no id there. The table has none either: it is where nodes find their hive.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SentName } from '../ports.ts'
 
@@ -14,7 +16,7 @@ export interface HiveNames {
   readonly hive: string
   /** The prefix of every subject. */
   readonly root: string
-  logSubject(shard: number): string
+  logSubject(shard: number | '*'): string
   logStream(shard: number): string
   /** The shard in a stream's name, null for other streams. */
   shardOf(stream: string): number | null
@@ -29,27 +31,27 @@ export interface HiveNames {
   readonly inbox: string
 }
 
-/** @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names. */
-export function hiveNames(hive: string): HiveNames {
+/** @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names. `scope`: see `scopeOf`. */
+export function hiveNames(hive: string, scope = ''): HiveNames {
   if (!/^[A-Za-z0-9_-]{1,64}$/.test(hive))
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot name a hive ${JSON.stringify(hive)}: 1 to 64 letters, digits, "-" and "_" are allowed`,
     )
   const root = `promhive.${hive}`
-  const streams = `promhive-${hive}`
+  const [subjects, streams] = scope === '' ? [root, `promhive-${hive}`] : [`${root}.${scope}`, `promhive-${hive}-${scope}`]
   return {
     hive,
     root,
-    logSubject: (shard) => `${root}.log.${shard}`,
+    logSubject: (shard) => `${subjects}.log.${shard}`,
     logStream: (shard) => `${streams}-log-${shard}`,
     shardOf(stream) {
       const shard = stream.startsWith(`${streams}-log-`) ? stream.slice(streams.length + 5) : ''
       return /^\d+$/.test(shard) ? Number(shard) : null
     },
     tableSubject: `${root}.table`,
-    tableStream: `${streams}-table`,
-    sentSubject: (name) => `${root}.sent.${name}`,
+    tableStream: `promhive-${hive}-table`,
+    sentSubject: (name) => `${subjects}.sent.${name}`,
     sentStream: `${streams}-sent`,
     fullSubject: `${root}.full`,
     bus: `${root}.bus`,

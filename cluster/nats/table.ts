@@ -20,7 +20,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     stream: names.tableStream,
     subject: names.tableSubject,
     config: { subjects: [names.tableSubject], discard: DiscardPolicy.Old, max_msgs: versionsKept },
-    isBesideOthers: false,
+    isShared: false,
   })
   const changeSubject = `${names.root}.news.table`
   const watchers = new Set<{ delivered: TableValue | null; handler: (value: TableValue) => void }>()

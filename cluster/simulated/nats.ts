@@ -54,6 +54,8 @@ export interface SimulatedConnection {
   readonly table: Table
   /** The stored progress of remote write in a shard, or the firing alerts. */
   sent(name: SentName): VersionedValue
+  /** The streams of one hive. `log` and `sent` are those of the first hive that asks; faults of single streams concern only these. */
+  streamsOf(scope: string): Pick<SimulatedConnection, 'log' | 'sent'>
   /** Ends the connection like a crash: messages in transit are lost. */
   close(): void
 }
@@ -63,11 +65,13 @@ class Store {
   readonly streams = new Map<number, Stream>()
   readonly table = tableStream()
   readonly sent = new Map<SentName, Stream>()
+  /** The streams of further hives of the same name. */
+  readonly others = new Map<string, Store>()
 
   readonly stream = (shard: number): Stream => made(this.streams, shard)
   readonly sentOf = (name: SentName): Stream => made(this.sent, name)
   get all(): Stream[] {
-    return [...this.streams.values(), this.table, ...this.sent.values()]
+    return [...this.streams.values(), this.table, ...this.sent.values(), ...[...this.others.values()].flatMap(({ all }) => all)]
   }
 }
 
@@ -86,6 +90,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   /** The first NATS cluster, and the one that nodes may move to. */
   const stores = [new Store(), new Store()] as const
   const moved = new Set<string>()
+  let firstScope: string | undefined
   const connections = new Map<string, SimulatedConnection & { store: Store; turn(connected: boolean): void }>()
   const cuts = new Set<string>()
   let allDown = false
@@ -134,12 +139,20 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     const bus = reconnectingBus(network.member(node), () => open && hasServer(node), clock, rng.fork())
     const route = wire(node, () => open)
     const store = stores[moved.has(node) ? 1 : 0]
+    const streamsIn = ({ stream, streams, sentOf }: Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
+      log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map()),
+      sent: (name) => simulatedTable(route, sentOf(name)),
+    })
     const connection = {
       store,
       bus,
-      log: simulatedSharedLog(route, store.stream, connected(node) ? store.streams : new Map()),
+      ...streamsIn(store),
       table: simulatedTable(route, store.table),
-      sent: (name: SentName) => simulatedTable(route, store.sentOf(name)),
+      streamsOf(scope: string) {
+        if (scope === (firstScope ??= scope)) return streamsIn(store)
+        if (!store.others.has(scope)) store.others.set(scope, new Store())
+        return streamsIn(store.others.get(scope)!)
+      },
       turn: bus.turn,
       close() {
         open = false

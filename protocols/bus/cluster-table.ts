@@ -9,9 +9,12 @@ import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
 
-export const tableFormat = 1
-/** The format that is written once any shard's log has been lost and replaced. */
-const tableFormatOfLogs = 2
+/** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
+const formatOfLaterLogs = 2
+/** The format of a hive that has `foundedMs`, and with it streams and subjects of its own. */
+export const tableFormat = 3
+/** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
+const needs = '0.2.0'
 
 /** Formats of the log's records that some releases cannot apply. */
 export const recordFormats = { replicaTags: 2, newest: 2 } as const
@@ -31,7 +34,11 @@ export type ClusterNode = Readonly<{
   /** The newest format of records that the node can apply; missing: 1. */
   reads?: number | undefined
   state: NodeState
+  /** The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last. */
+  incarnation?: Incarnation | undefined
 }>
+/** One run of a node's process. `epoch` grows with each start; `id` is random, and tells apart two processes that chose the same epoch. */
+export type Incarnation = Readonly<{ epoch: number; id: string }>
 /**
  * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0: from the beginning)
  * to `toMs`.
@@ -67,8 +74,10 @@ export type ClusterTable = Readonly<{
    * loss skips many revisions, so that it wins over any changes that other nodes may still make to the old one.
    */
   revision: number
-  /** Distinguishes this hive from others on the same NATS servers. */
+  /** The hive's identity: a random id that distinguishes it from other hives of the same name. */
   hive: string
+  /** When the hive was founded; missing if release 0.1 founded it. Of two hives of one name, the younger joins the older. */
+  foundedMs?: number | undefined
   /** Authenticates HTTP requests between nodes. */
   secret: string
   /** The replication factor: how many replicas each shard should have. */
@@ -87,6 +96,7 @@ const node = object({
   certificate: withDefault<string | undefined>(text, undefined),
   reads: withDefault<number | undefined>(count, undefined),
   state,
+  incarnation: withDefault<Incarnation | undefined>(object({ epoch: count, id: text }), undefined),
 })
 const gone = object({ records: count, fromMs: count, toMs: count })
 const owed = object({ nodes: list(count), toMs: count })
@@ -109,6 +119,7 @@ const table = object({
   format: count,
   revision: count,
   hive: text,
+  foundedMs: withDefault<number | undefined>(count, undefined),
   secret: text,
   copies: count,
   nodes: list(node),
@@ -117,8 +128,9 @@ const table = object({
 })
 
 export function encodeTable(value: ClusterTable): Uint8Array {
+  if (value.foundedMs !== undefined) return utf8Bytes(JSON.stringify({ ...value, needs }))
   const hasLaterLogs = value.rows.some(({ logs }) => logs !== undefined)
-  return utf8Bytes(JSON.stringify(hasLaterLogs ? { ...value, format: tableFormatOfLogs } : value))
+  return utf8Bytes(JSON.stringify(hasLaterLogs ? { ...value, format: formatOfLaterLogs } : value))
 }
 
 /** Throws DECODE if the bytes are not a table, and STORAGE_NEWER if the table's format is too new for this version. */
@@ -135,12 +147,12 @@ export function decodeTable(bytes: Uint8Array): ClusterTable {
 
 /** A table of a newer format names in `needs` the first version that reads it. */
 function refuseNewer(json: unknown): void {
-  const { format, needs } = (json ?? {}) as { format?: unknown; needs?: unknown }
-  if (typeof format !== 'number' || format <= tableFormatOfLogs) return
-  const wanted = typeof needs === 'string' ? ` to Promhive ${needs} or newer` : ''
+  const { format, needs: release } = (json ?? {}) as { format?: unknown; needs?: unknown }
+  if (typeof format !== 'number' || format <= tableFormat) return
+  const wanted = typeof release === 'string' ? ` to Promhive ${release} or newer` : ''
   throw new PromhiveError(
     'STORAGE_NEWER',
-    `cannot read the table of the hive: it has format ${format} and this program reads ${tableFormatOfLogs}: update this node${wanted} first`,
+    `cannot read the table of the hive: it has format ${format} and this program reads ${tableFormat}: update this node${wanted} first`,
     { format },
   )
 }
@@ -169,4 +181,15 @@ export function allRead({ nodes }: ClusterTable, format: number): boolean {
 
 export function nodeOf(from: ClusterTable, number: number): ClusterNode | undefined {
   return from.nodes.find((one) => one.number === number)
+}
+
+/** The word in the names of a hive's streams and subjects that keeps it apart from other hives of its name; '' if 0.1 founded it. */
+export function scopeOf({ hive, foundedMs }: ClusterTable): string {
+  return foundedMs === undefined ? '' : hive
+}
+
+/** Whether a hive was founded before another one. All nodes get the same result, even if the founders' clocks were wrong. */
+export function isOlder(one: ClusterTable, other: ClusterTable): boolean {
+  if (other.foundedMs === undefined) return false
+  return one.foundedMs === other.foundedMs ? one.hive < other.hive : (one.foundedMs ?? -Infinity) < other.foundedMs
 }

@@ -18,7 +18,7 @@ import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
-import { giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
+import { failIfTooOld, giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
 import { readRefusals, unannounced } from '../shared/refusals.ts'
 import { counted } from '../shared/counts.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
@@ -93,7 +93,12 @@ export class LogAppender implements Appender {
   appendsRefused = 0
   appends = 0
   activeAppends = 0
-  readonly #settled = (): void => void this.activeAppends--
+  /** Set by `fence`. */
+  #fenced: PromhiveError | null = null
+  readonly #settled = (append: PendingAppend): void => {
+    this.activeAppends--
+    append.failure ??= this.#fenced
+  }
 
   constructor(options: AppenderOptions) {
     assert((options.shards & (options.shards - 1)) === 0, `${options.shards} shards are not a power of two`)
@@ -186,7 +191,14 @@ export class LogAppender implements Appender {
     return this.#outboxes.reduce((sum, { waiting }) => sum + waiting.size, 0)
   }
 
+  /** Fails all pending and later appends, because this process may no longer write to its hive. */
+  fence(why: string): void {
+    this.#fenced = new PromhiveError('UNAVAILABLE', `cannot append: ${why}`)
+    for (const { shard } of this.#outboxes) this.replaced(shard, Infinity)
+  }
+
   #append(batch: SampleBatch, linger: boolean): Promise<AppendResult> {
+    if (this.#fenced !== null) return Promise.reject(this.#fenced)
     const { outstandingBytesMax, refusal } = this.#options
     const isFull = this.#outstandingBytes > outstandingBytesMax
     const why = isFull ? `${this.#outstandingBytes} bytes are waiting for the log` : linger ? null : (refusal?.() ?? null)
@@ -354,7 +366,7 @@ export class LogAppender implements Appender {
       if (offset >= first) break
       waiting.delete(offset)
       this.#outstandingBytes -= waiter.size
-      this.#letGo(waiter)
+      this.#stopWaiting(waiter)
     }
   }
 
@@ -436,37 +448,23 @@ export class LogAppender implements Appender {
     const early = outbox.earlyAcks.get(offset)
     if (early !== undefined) {
       outbox.earlyAcks.delete(offset)
-      if (offset <= outbox.partialUntil) this.#doubt(waiter)
+      if (offset <= outbox.partialUntil) this.#failIfTooOld(waiter)
       this.#finish(waiter, early)
       return
     }
     outbox.waiting.set(offset, waiter)
-    if (outbox.isUnresponsive) this.#letGo(waiter)
+    if (outbox.isUnresponsive) this.#stopWaiting(waiter)
     if (!this.#sweeping) this.#sweepLater()
   }
 
-  /** Resolves a record's appends although the record is not applied yet. */
-  #letGo(waiter: RecordWaiter): void {
-    const { parts } = waiter
-    this.#doubt(waiter)
+  #stopWaiting(waiter: RecordWaiter): void {
+    this.#failIfTooOld(waiter)
+    leave(waiter.parts)
     waiter.parts = []
-    leave(parts)
   }
 
-  /**
-   * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as too old, so that their
-   * clients retry. Scrapes are exempt, because they cannot be repeated.
-   */
-  #doubt({ parts, sinceMs }: RecordWaiter): void {
-    const { clock, safeAgeMs = Infinity } = this.#options
-    const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
-    for (const { owner } of parts) {
-      if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs, this.outOfOrderWindowMs)) continue
-      owner.failure ??= new PromhiveError(
-        'UNAVAILABLE',
-        'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
-      )
-    }
+  #failIfTooOld(waiter: RecordWaiter): void {
+    failIfTooOld(waiter, this.#options.clock, Math.max(this.#options.safeAgeMs ?? Infinity, this.outOfOrderWindowMs))
   }
 
   /**
@@ -484,7 +482,7 @@ export class LogAppender implements Appender {
     for (const [earlier, one] of outbox.waiting) {
       if (earlier >= offset) break
       outbox.waiting.delete(earlier)
-      this.#doubt(one)
+      this.#failIfTooOld(one)
       this.#finish(one, null)
     }
     const waiter = outbox.waiting.get(offset)
@@ -493,7 +491,7 @@ export class LogAppender implements Appender {
       return
     }
     outbox.waiting.delete(offset)
-    if (isPartial) this.#doubt(waiter)
+    if (isPartial) this.#failIfTooOld(waiter)
     this.#finish(waiter, refusals)
   }
 
@@ -580,7 +578,7 @@ export class LogAppender implements Appender {
             this.#outstandingBytes -= waiter.size
           }
           outbox.isUnresponsive = true
-          this.#letGo(waiter)
+          this.#stopWaiting(waiter)
         }
       }
       if (left) this.#sweepLater()

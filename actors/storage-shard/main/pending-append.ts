@@ -26,8 +26,13 @@ export class PendingAppend {
   readonly reject: (thrown: unknown) => void
   /** Whether its samples may wait briefly to share a record with other appends. */
   readonly lingers: boolean
-  readonly #settled: () => void
-  constructor(resolve: (result: AppendResult) => void, reject: (thrown: unknown) => void, lingers: boolean, settled: () => void) {
+  readonly #settled: (append: PendingAppend) => void
+  constructor(
+    resolve: (result: AppendResult) => void,
+    reject: (thrown: unknown) => void,
+    lingers: boolean,
+    settled: (append: PendingAppend) => void,
+  ) {
     this.resolve = resolve
     this.reject = reject
     this.lingers = lingers
@@ -44,7 +49,7 @@ export class PendingAppend {
   }
   settle(): void {
     if (!this.sealed || this.parts > 0) return
-    this.#settled()
+    this.#settled(this)
     if (this.failure !== null) this.reject(this.failure)
     else this.resolve(this)
   }

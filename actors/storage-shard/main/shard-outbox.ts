@@ -1,5 +1,6 @@
 // The appender's state for one shard: the record being built, the sealed records that wait to be sent, and the durable ones that await an
 // ack. It also allocates refs, the numbers by which records identify series.
+import { PromhiveError } from '../../../src/base/errors.ts'
 import { appendAll } from '../../../src/base/append-all.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
@@ -112,5 +113,21 @@ export function leave(parts: readonly Part[]): void {
     owner.pending = true
     owner.parts--
     owner.settle()
+  }
+}
+
+/**
+ * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as too old, so that their
+ * clients retry. Scrapes are exempt, because they cannot be repeated.
+ * @param safeAgeMs the age up to which a shard never rejects samples as too old.
+ */
+export function failIfTooOld({ parts, sinceMs }: RecordWaiter, clock: Clock, safeAgeMs: number): void {
+  const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
+  for (const { owner } of parts) {
+    if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)) continue
+    owner.failure ??= new PromhiveError(
+      'UNAVAILABLE',
+      'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
+    )
   }
 }

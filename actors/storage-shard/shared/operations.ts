@@ -117,7 +117,9 @@ export const operations = {
    * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the worker does not have the
    * shard or lacks a record listed in `after`.
    */
-  showEarly: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>, boolean>('showEarly'),
+  addHints: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>, boolean>('addHints'),
+  /** Writes the samples of those records that the local replica lacks as a block to a directory. The shard need not be on this node. */
+  sealRecords: operation<Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string }>, null>('sealRecords'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
   /** The time range of the samples that a shard received after the given offset. */

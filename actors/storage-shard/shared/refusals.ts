@@ -7,6 +7,8 @@ export const refusedBesideFloat = 16
 export const refusedBesideHistogram = 17
 /** Outcome of samples whose ref was not announced to this replica. */
 export const unannounced = 18
+/** A newer incarnation has superseded the record's publisher, so all of the record is refused. That one's epoch takes the index's place. */
+export const superseded = 19
 const detailWords = 6
 const detail = new Float64Array(1)
 const detailBits = new Uint32Array(detail.buffer)
@@ -50,4 +52,9 @@ export function readRefusals(refusals: Uint32Array, each: (index: number, outcom
     }))
     at = from + (isDetailed ? detailWords : 0)
   }
+}
+
+/** The epoch of the incarnation because of which a record was refused; 0 if it was applied. */
+export function supersededBy(refusals: Uint32Array | null): number {
+  return refusals?.[1] === superseded ? refusals[0]! : 0
 }

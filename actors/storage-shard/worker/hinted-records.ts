@@ -35,17 +35,17 @@ export class HintedRecords {
     return main.hasPassed(publisher, sequence) || this.#shards.get(main.id)?.hasPassed(publisher, sequence) === true
   }
 
-  /** Applies a hinted record. `main` is the shard that follows the log, and knows the series that were announced earlier. */
-  apply(main: Shard, { publisher, sequence, bytes }: HintedRecord): void {
-    if (main.hasPassed(publisher, sequence)) return
-    let hinted = this.#shards.get(main.id)
+  /** Applies a hinted record. `main` is the shard that follows the log, if it is on this node. It knows the series announced earlier. */
+  apply(shard: number, main: Shard | undefined, { publisher, sequence, bytes }: HintedRecord): void {
+    if (main?.hasPassed(publisher, sequence) === true) return
+    let hinted = this.#shards.get(shard)
     if (hinted === undefined) {
       // all chunks stay in memory, because this head only exists while the log is down
       const head = new Head(new ChunkStore(this.#disk, () => '', Infinity), this.#options)
       // unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
-      this.#shards.set(main.id, (hinted = new Shard(main.id, head, new ExemplarRing(0), silentLogger)))
+      this.#shards.set(shard, (hinted = new Shard(shard, head, new ExemplarRing(0), silentLogger)))
     }
-    this.#announce(main, hinted, publisher, bytes)
+    if (main !== undefined) this.#announce(main, hinted, publisher, bytes)
     hinted.apply(hinted.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
   }
 
@@ -82,6 +82,10 @@ export class HintedRecords {
 
   forget(shard: number): void {
     this.#shards.delete(shard)
+  }
+
+  shards(): Shard[] {
+    return [...this.#shards.values()]
   }
 
   heads(): Head[] {

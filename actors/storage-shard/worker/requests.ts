@@ -1,5 +1,6 @@
 // The handlers of a storage worker's operations (../shared/operations.ts). A plain function sees one consistent state, because records are
 // applied only between requests. A generator pauses while records are applied, so it must read the head through a view.
+import { HintedRecords } from './hinted-records.ts'
 import { smallest } from '../../../src/base/extremes.ts'
 import type { Handlers, RequestContext, WorkerState } from './state.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../../src/model/labels.ts'
@@ -238,11 +239,17 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       await cuts.snapshotTo(directory, skipHead ? [] : [...shards.values()])
       return done
     },
-    showEarly: ({ shard, after, records }) => {
+    addHints: ({ shard, after, records }) => {
       const main = shards.get(shard)
       if (main === undefined || !after.every((id) => state.hinted.has(main, id))) return { body: false }
-      for (const record of records) state.hinted.apply(main, record)
+      for (const record of records) state.hinted.apply(shard, main, record)
       return { body: true }
+    },
+    async sealRecords({ shard, records, directory }) {
+      const unapplied = new HintedRecords(state.ports.disk, state.head.options)
+      for (const record of records) unapplied.apply(shard, shards.get(shard), record)
+      await cuts.writeHeads(directory, unapplied.shards())
+      return done
     },
     linkShard: ({ shard, directory }) => ({
       body: [...linkShardFiles(state.ports.disk, state.setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)],

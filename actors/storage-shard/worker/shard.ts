@@ -30,7 +30,7 @@ import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-v
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
-import { refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../shared/refusals.ts'
+import { refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, superseded, unannounced } from '../shared/refusals.ts'
 
 /** Staleness marker of a histogram series. */
 const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
@@ -139,8 +139,10 @@ export class Shard {
   apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
     this.applied = offset
     this.#lastRecord = offset
+    const newer = this.#successorOf(publisherId)
+    if (newer !== 0) return void refusals.push(newer % publisherEpochs, superseded)
     const publisher = this.#publisher(publisherId)
-    if (publisher === null || sequence <= publisher.lastSequence) return
+    if (sequence <= publisher.lastSequence) return
     publisher.lastSequence = sequence
     let batch: WriteBatch
     try {
@@ -512,21 +514,24 @@ export class Shard {
 
   /** Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded its publisher. */
   hasPassed(publisherId: number, sequence: number): boolean {
-    const known = this.publishers.get(publisherId)
-    if (known !== undefined) return sequence <= known.lastSequence
-    const nextNode = (Math.floor(publisherId / publisherEpochs) + 1) * publisherEpochs
-    for (const other of this.publishers.keys()) if (other > publisherId && other < nextNode) return true
-    return false
+    return sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) || this.#successorOf(publisherId) !== 0
   }
 
-  /** Finds or creates a publisher. A new one retires its node's older epochs. Returns null for an epoch that is already superseded. */
-  #publisher(id: number): Publisher | null {
+  /** The publisher of the same node that has superseded this one; 0 if there is none. */
+  #successorOf(id: number): number {
+    if (this.publishers.has(id)) return 0
+    const nextNode = (Math.floor(id / publisherEpochs) + 1) * publisherEpochs
+    return this.publishers.keys().find((other) => other > id && other < nextNode) ?? 0
+  }
+
+  /** Finds or creates a publisher. A new one retires its node's older epochs. */
+  #publisher(id: number): Publisher {
     const known = this.publishers.get(id)
     if (known !== undefined) return known
     const node = Math.floor(id / publisherEpochs)
     for (const [other, publisher] of this.publishers) {
       const its = Math.floor(other / publisherEpochs)
-      if (its === node && other > id) return null
+
       // node 0 is a node outside a hive, before it founds one or after it has left one: no other publisher writes at the same time
       if (its !== node && its !== 0 && node !== 0) continue
       for (const entry of publisher.refs) if (entry > 0) this.head.holders[entry - 1]!--

@@ -1,5 +1,6 @@
 // Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages about shards, and
 // runs a state machine for each (machine.ts).
+import { assert } from '../../../src/base/assert.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { HistogramMetric } from '../../../src/base/metrics.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
@@ -183,6 +184,7 @@ export class WorkerShards {
     const refusals: number[] = []
     records.forEach((record, i) => {
       const shard = this.#of(record.shard)
+      assert(record.offset === shard.applied + 1, `shard ${shard.id}: record ${record.offset} follows ${shard.applied}`)
       refusals.length = 0
       const before = sum(counts)
       const created = shard.head.seriesCreated

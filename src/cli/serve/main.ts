@@ -152,7 +152,25 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   }
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()
-  return run(server, pushgateway, ended.promise, () => profiler.watch(), logger)
+  const exit = member === null ? ended.promise : Promise.race([ended.promise, member.storage.fenced])
+  const code = await run(server, pushgateway, exit, () => profiler.watch(), logger)
+  if (code !== 0) return code
+  const fence = await exit
+  if (fence === 'displaced') return startAgain(logger)
+  if (fence === undefined) return 0
+  logger.error(
+    {},
+    `This process has ended, because ${member!.hive.membership.fence!.why}. All samples that it acknowledged are in the hive`,
+  )
+  return 1
+}
+
+/** Replaces this process by a new one with the same id and arguments. Returns an exit code where the system cannot do that. */
+function startAgain(logger: Logger): number {
+  logger.warn({}, 'This node starts again, to join the older hive with its samples')
+  if (process.platform !== 'win32')
+    process.execve?.(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)], process.env)
+  return 1
 }
 
 type ParsedFlags = Extract<ReturnType<typeof parseServeFlags>, { kind: 'flags' }>
@@ -180,7 +198,7 @@ function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
 async function run(
   server: PrometheusServer,
   pushgateway: PushgatewayServer | null,
-  ended: Promise<void>,
+  ended: Promise<unknown>,
   loadRest: () => Promise<void>,
   logger: Logger,
 ): Promise<number> {

@@ -84,6 +84,7 @@ function stepsLeft(membership: NodeMembership): string[] {
   const { here } = membership
   const members = table.nodes.filter(({ state }) => state !== 'left').length
   const steps = [
+    ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
     ...(here === undefined ? [] : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...many(copying, 'copy is being made', 'copies are being made'),
     ...many(unavailableShards(membership), 'shard has no whole copy on a living node', 'shards have no whole copy on a living node'),

@@ -13,6 +13,8 @@ import { parseNatsAddresses } from '../../../cluster/nats/address.ts'
 import { credentialsOfFile } from '../../../cluster/nats/credentials.ts'
 import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
 import type { Bus, SentName, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
+import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
+import { isSealed } from '../../../actors/hive/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { clusterMetrics } from './cluster-backend.ts'
@@ -92,6 +94,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       { table: nats.table, bus: nats.bus, clock, random, disk, logger },
     )
     const { table, number } = membership
+    const streams = await nats.streamsOf(scopeOf(table))
     const identity = { hive: table.hive, called: flags['cluster.hive'], number }
     nats.link.whenConnected(() => {
       // a process that started without the servers has not checked this yet
@@ -102,14 +105,19 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
     })
     logger.info({ hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length }, 'Member of a hive')
     return {
-      bus: nats.bus,
-      log: nats.log,
-      sent: (name) => nats.sent(name),
+      bus: membership.bus,
+      log: streams.log,
+      sent: (name) => streams.sent(name),
       membership,
       natsFull: () => nats.link.fullStorage.reason,
       metrics: () => [...clusterMetrics(membership), ...nats.metrics()],
       async close() {
         membership.stop()
+        // The streams of a dissolved hive would count against the limits of NATS for ever.
+        if (isSealed(disk, dataDirectory))
+          await streams
+            .remove()
+            .catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'Cannot remove the streams of the former hive'))
         await nats.close()
       },
     }

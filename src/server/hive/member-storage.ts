@@ -3,13 +3,13 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { readBody } from '../../api/edge/read-body.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { Http } from '../../ports/http.ts'
 import type { Random } from '../../ports/random.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
@@ -34,6 +34,7 @@ import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
 import { HintSender } from '../../../actors/hive/hint-sender.ts'
 import { DepartedWriters } from '../../../actors/hive/departed-writers.ts'
 import { DataLossLogger } from '../../../actors/hive/data-loss-logger.ts'
+import { fencedExit } from '../../../actors/hive/fenced-exit.ts'
 import { handOver } from '../../../actors/hive/hand-over.ts'
 import { HiveHolders } from '../../../actors/hive/hive-holders.ts'
 import { HiveLog } from '../../../actors/hive/hive-log.ts'
@@ -48,6 +49,7 @@ import { ShardReplicas } from '../../../actors/hive/shard-replicas.ts'
 import { Trimming } from '../../../actors/hive/trimming.ts'
 import { collectWindow } from '../../../actors/hive/window-collector.ts'
 import type { FindOthers } from '../../../actors/membership/lost-table.ts'
+import type { Fence } from '../../../actors/membership/member-machine.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
 import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
@@ -88,6 +90,9 @@ function isAlone({ ready }: TableRow, node: number): boolean {
 export class MemberStorage implements HivePart {
   readonly held: readonly number[]
   readonly horizon: RetentionHorizon
+  readonly #fenced = Promise.withResolvers<Fence>()
+  /** Resolves if this process is fenced, once its samples are safe and it should exit. */
+  readonly fenced = this.#fenced.promise
   readonly #deps: MemberStorageDependencies
   readonly #log: HiveLog
   readonly #acks: RecordAcks
@@ -186,14 +191,9 @@ export class MemberStorage implements HivePart {
     return this.#log
   }
 
-  /** Stores the epoch on disk, so that none is used twice, even if the clock is wrong. */
   publisher(newest: number): number {
-    const { disk, dataDirectory, clock, membership } = this.#deps
-    const path = `${dataDirectory}/promhive/epoch`
-    const before = disk.exists(path) ? Number(utf8Text(disk.read(path))) || 0 : 0
-    const epoch = Math.max(before, newest, Math.floor(clock.nowMs() / 1000)) + 1
-    replaceFile(disk, path, utf8Bytes(`${epoch}\n`))
-    return membership.number * publisherEpochs + epoch
+    const { membership } = this.#deps
+    return membership.number * publisherEpochs + membership.incarnate(newest)
   }
 
   applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
@@ -327,6 +327,7 @@ export class MemberStorage implements HivePart {
       })
     this.#trimming = new Trimming({ bus, clock, membership, log, needs })
     this.#departedWriters = new DepartedWriters({ membership, clock, send: (...record) => log.append(...record) })
+    this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log }))
     return new HiveHolders({ membership, own, peers, clock })
   }
 
@@ -395,6 +396,8 @@ export class MemberStorage implements HivePart {
         return { status: 403, body: utf8Bytes('this is for nodes of the hive') }
       const responder = this.#responder
       if (responder === null) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
+      const { fence } = this.#deps.membership
+      if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
       return { status: 200, body: encodePeerMessage(await responder.respond(decodePeerMessage(body) as PeerRequest, gone)) }
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError))

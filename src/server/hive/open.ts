@@ -7,6 +7,8 @@ import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
 import { WebConfigFile } from '../../api/edge/web-security.ts'
 import { webFiles } from '../../config/node/web-files.ts'
+import { seal, startOver } from '../../../actors/hive/sealed-blocks.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
@@ -16,7 +18,6 @@ import { joinHive, type Hive } from './join.ts'
 import { MemberStorage } from './member-storage.ts'
 import { isScaledAway } from './scale-down.ts'
 import { sendRest } from './send-rest.ts'
-import { setDataAside } from './set-data-aside.ts'
 
 export type HiveNode = Readonly<{
   hive: Hive
@@ -36,6 +37,7 @@ export async function openHiveNode(
   const deps = { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger }
   const webConfig = flags['web.config.file']
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
+  startOver(deps.disk, dataDirectory)
   const shards = shardsOf(deps.disk, dataDirectory)
   const isNew = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
   // until now, the node had its own log, whose records must be added to the shards
@@ -45,6 +47,13 @@ export async function openHiveNode(
     await alone.close()
   }
   const hasData = isNew && (shards !== null || blockNames(deps.disk, dataDirectory).length > 0)
+  const setDataAside = async (): Promise<void> => {
+    const alone = await openAlone()
+    const write = async (directory: string): Promise<void> =>
+      void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
+    await seal({ ...deps, dataDirectory }, write).finally(() => alone.close())
+    startOver(deps.disk, dataDirectory)
+  }
   const hive = await joinHive(
     {
       flags,
@@ -52,7 +61,7 @@ export async function openHiveNode(
       routePrefix,
       certificate: web?.current().tls ? () => web.fingerprint() : null,
       shards,
-      setDataAside: hasData ? () => setDataAside(deps.disk, dataDirectory, openAlone) : null,
+      setDataAside: hasData ? setDataAside : null,
     },
     deps,
   )

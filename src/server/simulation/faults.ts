@@ -153,8 +153,16 @@ const kinds = {
   'a node joins': (world) => {
     // If the nodes are moving to other servers, a new node uses these, and an existing one moves too
     if (world.machine(joiner) === null && world.nodes.some(({ name }) => world.nats.hasMoved(name))) world.nats.move(joiner)
-    world.addNode(joiner)
+    world.startNode(joiner)
     return () => {}
+  },
+  'a node is cloned': (world, { who }) => world.cloneNode(who),
+  'a second hive is founded': (world) => {
+    const members = world.names
+    for (const name of members) world.nats.cut(name, true)
+    world.nats.loseAll()
+    world.startNode(joiner)
+    return () => members.forEach((name) => world.nats.cut(name, false))
   },
   'a node is drained': (world, { who }) => {
     const order = (verb: 'drain' | 'restore'): void => {
@@ -231,7 +239,9 @@ export const absenceKinds: readonly FaultKind[] = [
   'node is cut off together with its NATS server',
   'more nodes crash than there are copies',
 ]
-const kindNames = (Object.keys(kinds) as FaultKind[]).filter((kind) => !laterKinds.includes(kind))
+/** Kinds that make a process exit because it is fenced. They are drawn separately, too. */
+export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
+const kindNames = (Object.keys(kinds) as FaultKind[]).filter((kind) => ![...laterKinds, ...fencingKinds].includes(kind))
 const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
 
 /** Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are given. */

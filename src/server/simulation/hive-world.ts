@@ -4,8 +4,10 @@
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
 import type { HistoryQueries } from '../../../actors/history/querying.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { startOver } from '../../../actors/hive/sealed-blocks.ts'
 import { startWorker } from '../../../actors/storage-shard/worker/worker.ts'
 import { simulatedNats, type SimulatedNats } from '../../../cluster/simulated/nats.ts'
+import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
 import { peerSecretHeader } from '../../../protocols/bus/peer-message.ts'
 import { readAlerts } from '../../api/alertmanager/alert-routes.ts'
 import { utf8Text } from '../../base/bytes.ts'
@@ -26,7 +28,7 @@ import { MemberStorage } from '../hive/member-storage.ts'
 import { Roles } from '../prometheus/roles.ts'
 import { openStorage, type Storage } from '../storage/storage.ts'
 import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration, type Work } from './configuration.ts'
-import { Machine } from './machine.ts'
+import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
 import { smallWorld, type WorldOptions } from './small-storage.ts'
 
@@ -62,7 +64,6 @@ export type HiveWorldOptions = Readonly<{
   ) => Promise<HistoryQueries>
 }>
 
-const foundAgainMs = 5_000
 const startAgainMs = 2_000
 /** A node that takes longer to shut down is killed. */
 const endMsMax = 10_000
@@ -90,7 +91,8 @@ export class HiveWorld {
   /** Samples that are older than others by more than this are refused. */
   readonly oldestMs: number
   readonly #mistake: Mistake
-  readonly #added = new Set<string>()
+  /** Nodes whose clone is running. They are not crashed or restarted meanwhile, because the disk of one of the two is discarded. */
+  readonly #cloned = new Set<string>()
   /** The identity of the hive that the first node has founded. */
   #hive: string | undefined
 
@@ -105,9 +107,17 @@ export class HiveWorld {
     this.wire = simulatedWire(this.clock, rng.fork())
   }
 
-  /** Nodes that are running. */
+  /** Running nodes of the hive. */
   get nodes(): HiveNode[] {
+    return this.servers.filter((node) => this.isMember(node))
+  }
+  /** All running nodes, including those of a second hive. */
+  get servers(): HiveNode[] {
     return Array.from(this.#nodes.values(), ({ running }) => running).filter((node) => node !== null)
+  }
+  /** False for a node that has founded a second hive, and has not joined the first one yet. */
+  isMember({ membership }: HiveNode): boolean {
+    return membership.table.hive === this.#hive
   }
   /** Names of all machines for nodes, whether a node is running or not. */
   get names(): string[] {
@@ -151,12 +161,7 @@ export class HiveWorld {
 
   /** Starts a node on this machine, and keeps it running. */
   startNode(name: string): void {
-    this.#start(this.#nodes, name, (place) => this.#openNode(place))
-  }
-  /** Starts a node that is meant to join the hive. */
-  addNode(name: string): void {
-    this.#added.add(name)
-    this.startNode(name)
+    if (!this.#cloned.has(name)) this.#start(this.#nodes, name, (place) => this.#openNode(place))
   }
   startAlertmanager(host: string): void {
     this.#start(this.#alertmanagers, host, (place) => this.#openAlertmanager(place))
@@ -169,7 +174,7 @@ export class HiveWorld {
   async restartNode(name: string, ended: () => void): Promise<void> {
     const place = this.#nodes.get(name)
     const running = place?.running ?? null
-    if (running === null) return
+    if (running === null || this.#cloned.has(name)) return
     const { machine } = place!
     const lines = this.log.length
     // The node gets no more requests
@@ -187,14 +192,46 @@ export class HiveWorld {
   /** Crashes a machine like a power cut: data that was not synced may be lost. */
   crash(name: string): void {
     const place = this.#nodes.get(name) ?? this.#alertmanagers.get(name)
-    if (place === undefined) return
+    if (place === undefined || this.#cloned.has(name)) return
     place.isWanted = false
     this.#stop(place)
     this.wire.crash(name)
   }
 
+  /**
+   * Suspends a node, and starts a clone on a copy of its disk. The returned function resumes the original. When that has exited, the clone
+   * moves to its machine.
+   */
+  cloneNode(name: string): () => void {
+    const original = this.#nodes.get(name)
+    if (original === undefined || original.running === null || this.#cloned.has(name)) return () => {}
+    const clone = `${name}2`
+    original.machine.pause()
+    this.#cloned.add(name)
+    this.#copyDisk(original, clone)
+    this.startNode(clone)
+    const end = async (): Promise<void> => {
+      original.machine.resume()
+      const isKept = this.node(clone) !== null
+      while (isKept && original.isWanted) await this.clock.sleep(100)
+      this.crash(clone)
+      if (isKept) this.#copyDisk(this.#nodes.get(clone)!, name)
+      this.#nodes.delete(clone)
+      this.#cloned.delete(name)
+      this.startNode(name)
+    }
+    return () => void end()
+  }
+
+  #copyDisk(from: Place<HiveNode>, name: string): void {
+    const whole = from.whole.copy(this.#rng.fork())
+    whole.setFree(2 ** 40)
+    this.#nodes.set(name, { name, whole, machine: new Machine(this.clock, whole), running: null, end: () => {}, isWanted: false })
+  }
+
   /** Ends all programs. */
   end(): void {
+    this.#cloned.clear()
     for (const name of [...this.#nodes.keys(), ...this.#alertmanagers.keys()]) this.crash(name)
   }
 
@@ -232,20 +269,6 @@ export class HiveWorld {
     )
   }
 
-  /**
-   * With an empty disk, empty servers and no member in reach, a new node cannot know of the hive, and founds its own. This does what the
-   * manual tells an operator: it stops the node, empties the servers and the node's disk, and starts it again when a member runs.
-   */
-  async #undoFounding(name: string): Promise<void> {
-    this.say(`---- ${name} has founded a hive of its own, which is removed`)
-    this.crash(name)
-    this.#nodes.delete(name)
-    this.nats.loseAll()
-    do await this.clock.sleep(foundAgainMs)
-    while (this.nodes.length === 0)
-    this.startNode(name)
-  }
-
   #logger(name: string, machine: Machine): Logger {
     const say =
       (level: string) =>
@@ -267,8 +290,10 @@ export class HiveWorld {
       unserve()
       connection.close()
     }
-    const wired = this.#mistake.connection(machine.connection(connection), name)
-    const deps = { ...wired, disk: this.#mistake.disk(disk), clock, random, logger, http }
+    const wire = (streams: Partial<Connection>): Connection =>
+      this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
+    const ports = { disk: this.#mistake.disk(disk), clock, random, logger, http }
+    startOver(ports.disk, '/data')
     const { shards, chunkRangeMs, retentionMs = 0, snapshotEveryMs, openHistory } = this.#options
     const membership = await NodeMembership.open(
       {
@@ -282,13 +307,11 @@ export class HiveWorld {
         copies: 2,
         workSlots: 64,
       },
-      deps,
+      { ...wire({}), ...ports },
     )
     this.#hive ??= membership.table.hive
-    if (this.#added.has(name) && membership.table.hive !== this.#hive) {
-      void this.#undoFounding(name)
-      throw new Error('simulated: the node is stopped')
-    }
+    const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
+    const deps = { ...wired, ...ports }
     const member = new MemberStorage({ ...deps, membership, dataDirectory: '/data' })
     unserve = this.network.serve(name, ({ headers, body }) =>
       machine.arrive(
@@ -344,6 +367,13 @@ export class HiveWorld {
       clock.after(maintainEveryMs, maintain)
     }
     clock.after(maintainEveryMs, maintain)
+    void member.fenced.then((fence) => {
+      if (machine.isDead) return
+      this.say(`${name} exits: ${fence}`)
+      place.isWanted = false
+      this.#stop(place)
+      this.startNode(name)
+    })
     this.say(`${name} serves`)
     return { name, membership, member, storage, roles }
   }

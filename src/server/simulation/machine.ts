@@ -5,6 +5,8 @@ import type { Disk, DiskFile } from '../../ports/disk.ts'
 import type { Http } from '../../ports/http.ts'
 import type { SimulatedDisk } from '../../ports/simulated/disk.ts'
 
+export type Connection = Pick<SimulatedConnection, 'bus' | 'log' | 'table' | 'sent'>
+
 const never = new Promise<never>(() => {})
 
 /** A machine from a start to its next crash. */
@@ -94,7 +96,7 @@ export class Machine {
   }
 
   /** The connection to NATS for programs on this machine. */
-  connection({ bus, log, table, sent }: SimulatedConnection): Omit<SimulatedConnection, 'close'> {
+  connection({ bus, log, table, sent }: Connection): Connection {
     return {
       bus: {
         publish: (subject, message) => bus.publish(subject, message),

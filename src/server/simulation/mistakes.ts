@@ -1,14 +1,13 @@
 // Planted mistakes, to test that the simulation finds them. Each is between the server's code and one of its ports.
 // The server does not know of them.
 import type { WorkShare } from '../../../actors/membership/membership.ts'
-import type { SimulatedConnection } from '../../../cluster/simulated/nats.ts'
+
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk, DiskFile } from '../../ports/disk.ts'
 import type { Http } from '../../ports/http.ts'
 import type { Sockets } from '../../ports/sockets.ts'
 import type { Storage } from '../storage/storage.ts'
-
-type Connection = Omit<SimulatedConnection, 'close'>
+import type { Connection } from './machine.ts'
 
 /** Replaces ports of a node or an Alertmanager. */
 export type Mistake = Readonly<{
@@ -120,7 +119,7 @@ export const mistakes = {
           return bus.subscribe(
             subject,
             (message, reply) => {
-              if (subject !== 'hive.beat') return handler(message, reply)
+              if (!subject.endsWith('hive.beat')) return handler(message, reply)
               known.set((message.body as { number: number }).number, [message, reply])
               for (const heartbeat of known.values()) handler(...heartbeat)
             },

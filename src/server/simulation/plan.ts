@@ -3,7 +3,7 @@ import { seededRng } from '../../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
-import { absenceKinds, drawFaults, laterKinds, type Fault } from './faults.ts'
+import { absenceKinds, drawFaults, fencingKinds, laterKinds, type Fault } from './faults.ts'
 import type { Outage } from './workload.ts'
 
 export type HivePlan = Readonly<{
@@ -34,6 +34,8 @@ const quietMs = 40_000
 /** How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported. */
 const longQuietMs = 100_000
 const laterSeed = 0x1a7e * 2 ** 32
+const fencingSeed = 0xfe9c * 2 ** 32
+const fencingShare = 0.2
 const absencesSeed = 0xab5e * 2 ** 32
 /** The share of seeds in which nodes are down for long enough to have their replicas replaced. */
 const absencesShare = 0.1
@@ -82,6 +84,10 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
     ...drawFaults(rng, count, firstFaultMs, healedMs, shards),
     ...drawFaults(later, laterCount, firstFaultMs, healedMs, shards, laterKinds),
   ]
+  const fencing = seededRng(seed + fencingSeed)
+  // A clone or a second hive on other servers would never meet the original.
+  const isFencing = fencing.chance(fencingShare) && !faults.some(({ kind }) => kind === 'nodes move to other NATS servers')
+  if (isFencing) faults.push(drawFaults(fencing, 1, firstFaultMs, healedMs, shards, fencingKinds)[0]!)
   return {
     seed,
     shards,
@@ -92,7 +98,7 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
       { host: hosts[1], fromMs: between(30_000, healedMs), toMs: Infinity },
     ],
     healedMs,
-    endMs: healedMs + (laterCount > 0 ? longQuietMs : quietMs),
+    endMs: healedMs + (laterCount > 0 || isFencing ? longQuietMs : quietMs),
   }
 }
 

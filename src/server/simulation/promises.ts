@@ -28,16 +28,17 @@ const notifiedMs = 45_000
 /** An Alertmanager keeps an alert this long without news: four times the resend delay. */
 const validMs = 40_000
 
-const downKinds: readonly FaultKind[] = ['node crashes', 'node stands still', 'more nodes crash than there are copies']
+const downKinds: readonly FaultKind[] = ['node crashes', 'node stands still', 'more nodes crash than there are copies', 'a node is cloned']
 const apartKinds: readonly FaultKind[] = [
   'node does not reach another',
   'node is cut off from NATS',
   'node is cut off from everyone',
   'node is cut off together with its NATS server',
   'NATS is away',
+  'a second hive is founded',
 ]
 
-const serverlessKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage']
+const serverlessKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage', 'a second hive is founded']
 const partitionKinds: readonly FaultKind[] = [
   'node is cut off from NATS',
   'node is cut off from everyone',
@@ -72,7 +73,7 @@ export async function judge(
   const report: Report = (promise, atMs) => void problems.push({ promise, atMs: atMs ?? null })
   for (const line of world.log)
     if (/BUG|Actor failed/.test(line)) report(`a node reports a bug: ${line.trim()}`, Number.parseFloat(line) * 1000)
-  for (const name of world.names) if (world.node(name) === null) report(`node ${name} does not serve`)
+  for (const name of world.names) if (!world.nodes.some((node) => node.name === name)) report(`node ${name} does not serve`)
   const { nodes } = world
   if (nodes.length === 0) return problems
   judgeTable(nodes, report)

@@ -19,6 +19,8 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
   'more nodes crash than there are copies': ['crash WHO OTHER', 'start WHO OTHER'],
   'node stands still': ['suspend WHO', 'resume WHO'],
   'a node joins': ['add a node'],
+  'a node is cloned': ['suspend and clone WHO', 'resume the original WHO'],
+  'a second hive is founded': ['found a second hive', 'let the hives meet'],
   'a node is drained': ['drain WHO'],
   'clock of a node is set': ['skew the clock of WHO', 'correct the clock of WHO'],
   'disk is full': ['fill the disk of WHO', 'free the disk of WHO'],

@@ -141,7 +141,7 @@ export class Workload {
       }
       samples.push(sample)
       while (sample.ackedMs === Infinity && !sample.isTooOld) {
-        const { nodes } = this.#world
+        const nodes = this.#world.servers
         const node = nodes[(Number(client) + (this.#rng.chance(0.1) ? 1 : 0)) % Math.max(1, nodes.length)]
         if (node === undefined || !(await this.#send(node, client, sample))) await clock.sleep(retryMs)
       }
@@ -170,7 +170,8 @@ export class Workload {
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
         // Its refusal does not make the sample readable: the other node may still keep it on its disk
-        if (appended === 1 && !pending) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
+        // Nor does the ack of a second hive, whose samples appear when it has joined the first
+        if (appended === 1 && !pending && this.#world.isMember(node)) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },
@@ -193,6 +194,7 @@ export class Workload {
 
   /** Checks that the response of a node is that of a single server: it has all samples that could be read before, and no others. */
   async request(node: HiveNode): Promise<'complete' | 'partial' | 'failed'> {
+    if (!this.#world.isMember(node)) return 'failed'
     const { clock } = this.#world
     const beganMs = clock.monotonicMs()
     const nowMs = clock.nowMs()

@@ -1,6 +1,6 @@
 // Nodes of a hive on real nats-servers.
 import type { NatsOptions } from '../../../cluster/nats/options.ts'
-import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
+import { openNatsHive } from '../../../cluster/nats/hive.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
 import type { NatsServers } from './server.ts'
@@ -27,6 +27,8 @@ export function natsOptions(servers: Pick<NatsServers, 'addresses'>, hive: strin
   }
 }
 
-export function natsNode(servers: Pick<NatsServers, 'addresses'>, hive: string, more: Partial<NatsOptions> = {}): Promise<NatsHive> {
-  return openNatsHive(natsOptions(servers, hive, more), `p${process.pid}x${++processes}`)
+/** A connection with the streams of a hive: by default, of one that has no id in its names. */
+export async function natsNode(servers: Pick<NatsServers, 'addresses'>, hive: string, more: Partial<NatsOptions> = {}, scope = '') {
+  const nats = await openNatsHive(natsOptions(servers, hive, more), `p${process.pid}x${++processes}`)
+  return { ...nats, ...(await nats.streamsOf(scope)) }
 }

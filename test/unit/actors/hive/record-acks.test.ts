@@ -2,8 +2,10 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { RecordAcks } from '../../../../actors/hive/record-acks.ts'
+import { superseded } from '../../../../actors/storage-shard/shared/refusals.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
+const unfenced = { fence: null, noteEpoch: () => {} }
 const answering = { sinceFailureMs: Infinity }
 
 it('the leader of a shard tells its writers', async () => {
@@ -13,7 +15,7 @@ it('the leader of a shard tells its writers', async () => {
   const nodes = [1, 2, 3].map((number) => {
     const bus = { publish: (subject) => told.push(`${number} tells ${subject}`), subscribe: () => () => {} }
     const table = { rows: [{ ready: [1, 2], learning: [3] }] }
-    return new RecordAcks(bus, { number, table, isAlive: (node) => !dead.has(node), isClaimed: () => false }, clock, answering)
+    return new RecordAcks(bus, { number, table, isAlive: (node) => !dead.has(node), ...unfenced, isClaimed: () => false }, clock, answering)
   })
   const applied = async (offset) => {
     for (const node of nodes) node.applied(0, offset, null, 3 * publisherEpochs + 1)
@@ -37,7 +39,8 @@ it('a writer learns that an ack is that of a partial replica', async () => {
   const bus = { publish: (subject, message) => listeners.get(subject)(message), subscribe: (subject, hear) => listeners.set(subject, hear) }
   const table = { rows: [{ ready: [1], learning: [], partial: [2] }, { ready: [2], learning: [] }] } // prettier-ignore
   const [holder, writer] = [2, 3].map(
-    (number) => new RecordAcks(bus, { number, table, isAlive: (node) => node !== 1, isClaimed: () => false }, clock, answering),
+    (number) =>
+      new RecordAcks(bus, { number, table, isAlive: (node) => node !== 1, ...unfenced, isClaimed: () => false }, clock, answering),
   )
   const told = []
   writer.onAck((shard, _offset, _refusals, isPartial) => told.push({ shard, isPartial }))
@@ -59,7 +62,7 @@ it.each([
   const table = { rows: [{ ready: [1, 2], learning: [] }] }
   const acks = new RecordAcks(
     bus,
-    { number: 1, table, isAlive: () => true, isClaimed: () => clock.monotonicMs() < claimedMs },
+    { number: 1, table, isAlive: () => true, ...unfenced, isClaimed: () => clock.monotonicMs() < claimedMs },
     clock,
     answering,
   )
@@ -78,7 +81,13 @@ it.each([
   const clock = simulatedClock(1.7e12)
   const toldMs = []
   const bus = { publish: () => toldMs.push(clock.monotonicMs()), subscribe: () => () => {} }
-  const membership = { number, table: { rows: [{ ready: [1, 2] }] }, isAlive: (node) => node === number, isClaimed: () => false }
+  const membership = {
+    number,
+    table: { rows: [{ ready: [1, 2] }] },
+    isAlive: (node) => node === number,
+    ...unfenced,
+    isClaimed: () => false,
+  }
   const log = {
     sureMs,
     get sinceFailureMs() {
@@ -94,7 +103,13 @@ it.each([
 it('reports records in order, also those that have waited', async () => {
   const clock = simulatedClock(1.7e12)
   const bus = { publish: () => {}, subscribe: () => () => {} }
-  const membership = { number: 1, table: { rows: [{ ready: [1, 2] }] }, isAlive: () => true, isClaimed: () => clock.monotonicMs() < 5 }
+  const membership = {
+    number: 1,
+    table: { rows: [{ ready: [1, 2] }] },
+    isAlive: () => true,
+    ...unfenced,
+    isClaimed: () => clock.monotonicMs() < 5,
+  }
   const acks = new RecordAcks(bus, membership, clock, answering)
   const told = []
   acks.onAck((_, offset) => told.push(offset))
@@ -103,4 +118,37 @@ it('reports records in order, also those that have waited', async () => {
   acks.applied(0, 2, null, publisherEpochs + 1)
   await clock.advance(100)
   expect(told).toEqual([1, 2])
+})
+
+// The writer has epoch 5. Acks are cumulative, so one for a newer process would also cover the writer's refused records.
+it.each([
+  ['its own record is applied', 5, null, true],
+  ['a record from before its restart is refused because of itself', 4, Uint32Array.of(5, superseded), true],
+  ['its own record is refused', 5, Uint32Array.of(6, superseded), false],
+  ['a record of a newer process is applied', 6, null, false],
+])('a writer gets an ack or is fenced when %s', async (_, epoch, refusals, isAcked) => {
+  for (const leader of [1, 2]) {
+    const clock = simulatedClock(1.7e12)
+    const listeners = new Map()
+    const bus = {
+      publish: (subject, message) => listeners.get(subject)(message),
+      subscribe: (subject, hear) => listeners.set(subject, hear),
+    }
+    const members = [1, 2].map((number) => ({
+      number,
+      table: { rows: [{ ready: [leader], learning: [] }] },
+      isAlive: () => true,
+      isClaimed: () => false,
+      fence: null,
+      noteEpoch(seen) {
+        if (seen > 5) this.fence = { kind: 'superseded' }
+      },
+    }))
+    const acks = members.map((member) => new RecordAcks(bus, member, clock, answering))
+    const offsets = []
+    acks[1].onAck((_shard, offset) => offsets.push(offset))
+    acks[leader - 1].applied(0, 7, refusals, 2 * publisherEpochs + epoch)
+    await clock.advance(1)
+    expect([offsets, members[1].fence === null]).toEqual([isAcked ? [7] : [], isAcked])
+  }
 })

@@ -1,0 +1,89 @@
+// What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist nowhere else.
+//
+//   superseded   Replicas refuse its records, so it resends the unapplied ones under a publisher id that belongs to no node.
+//   displaced    Its hive is dissolving, so it seals its replicas and its unapplied records as blocks, and brings these to the older hive.
+//
+// The nodes of a displaced hive need not agree on anything. Each record is either still with its writer, or was acked by a replica that
+// had not been fenced yet, and both seal what they have.
+import { messageOf } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Disk } from '../../src/ports/disk.ts'
+import type { Random } from '../../src/ports/random.ts'
+import type { SharedLog } from '../../cluster/ports.ts'
+import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
+import type { Fence } from '../membership/member-machine.ts'
+import type { Membership } from '../membership/membership.ts'
+import type { LogAppender } from '../storage-shard/main/appender.ts'
+import type { StorageWorkers } from '../storage-shard/main/workers.ts'
+import { operations } from '../storage-shard/shared/operations.ts'
+import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
+import type { HiveLog } from './hive-log.ts'
+import { seal } from './sealed-blocks.ts'
+
+export type FencedExitDependencies = Readonly<{
+  membership: Membership
+  appender: LogAppender
+  workers: StorageWorkers
+  hiveLog: HiveLog
+  log: SharedLog
+  disk: Disk
+  clock: Clock
+  random: Random
+  logger: Logger
+  dataDirectory: string
+}>
+
+/** Aliases have a random node number from here up to twice as much, which no real node reaches. */
+const aliasNodes = 2 ** 19
+const retryMs = 500
+
+/** Waits until this process is fenced, saves its samples, and resolves when it may exit. */
+export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
+  const { membership, appender } = deps
+  // The appender is fenced synchronously, so that no append succeeds after the membership has noticed.
+  const kind = await new Promise<Fence>((resolve) => {
+    const check = (): void => {
+      if (membership.fence === null) return
+      unwatch()
+      appender.fence(membership.fence.why)
+      resolve(membership.fence.kind)
+    }
+    const unwatch = membership.onChange(check)
+    check()
+  })
+  await (kind === 'superseded' ? resendRecords(deps) : sealSamples(deps))
+  return kind
+}
+
+async function resendRecords({ membership, appender, hiveLog, log, clock, random }: FencedExitDependencies): Promise<void> {
+  const alias = (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
+  await hiveLog.resendAs(alias)
+  await appender.drain()
+  while (!(await hiveLog.isFlushed())) await clock.sleep(retryMs)
+  // An empty record of the alias' next epoch makes the replicas release its series.
+  const empty = new WriteBatchBuilder().encode(clock.nowMs())
+  await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher: alias + 1, sequence: 1 })))
+}
+
+async function sealSamples(deps: FencedExitDependencies): Promise<void> {
+  const { membership, appender, workers, hiveLog, clock, logger } = deps
+  const shards = [...membership.table.rows.keys()]
+  const write = async (directory: string): Promise<void> => {
+    // A replica has no position while it replays the records on its disk.
+    while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
+    for (const shard of shards)
+      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })
+    await workers.requestAll(operations.snapshotTo, { directory, skipHead: false })
+  }
+  await appender.drain()
+  for (let logged = ''; ; await clock.sleep(retryMs)) {
+    try {
+      return await seal(deps, write)
+    } catch (thrown) {
+      if (messageOf(thrown) !== logged)
+        logger.error({ err: messageOf(thrown) }, 'Cannot write the samples of this node as blocks: retrying')
+      logged = messageOf(thrown)
+    }
+  }
+}

@@ -1,0 +1,70 @@
+// Turns all samples of a data directory into blocks that another hive can take. A node does this when it joins a hive with data of its
+// own, whether it ran alone before or was a member of a displaced hive. Each step can be repeated after a crash:
+//
+//   seal: write promhive/sealed.tmp ─▶ rename to promhive/sealed ─▶ startOver: remove all else ─▶ rename to promhive/brought
+//
+// The node then joins like a new one, and brought-blocks.ts distributes the blocks.
+import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
+import type { Random } from '../../src/ports/random.ts'
+import { blockNames, deleteBlock, linkBlock } from '../../src/tsdb/block/directory.ts'
+import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { broughtDirectory } from './brought-blocks.ts'
+
+export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string }>
+
+/** The letters at the start of a block's name that determine its precedence over overlapping blocks. */
+const orderedLetters = 20
+
+const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
+
+export function isSealed(disk: Disk, dataDirectory: string): boolean {
+  return disk.exists(sealedDirectory(dataDirectory))
+}
+
+/** @param write writes or links all samples as blocks into the given directory. */
+export async function seal({ disk, random, dataDirectory }: SealDependencies, write: (directory: string) => Promise<void>): Promise<void> {
+  const unfinished = `${sealedDirectory(dataDirectory)}.tmp`
+  const blocks = `${unfinished}/blocks`
+  disk.remove(unfinished)
+  makeDurableDirectory(disk, blocks)
+  await write(blocks)
+  // The snapshot has only the blocks that this node manages, which leaves out foreign ones and those still to be distributed.
+  for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
+    for (const name of blockNames(disk, from))
+      if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
+  for (const name of blockNames(disk, blocks)) {
+    const meta = readMeta(disk, `${blocks}/${name}`)
+    if (meta.shard === null) continue
+    // A shard's blocks are named after their windows, so the other hive has different blocks of the same names.
+    const ulid = name.slice(0, orderedLetters) + ulidFrom(0, `${name} ${random.bytes(8).join()}`).slice(orderedLetters)
+    // It may also divide the series differently. A block without a shard is read by all shards.
+    writeMeta(disk, `${blocks}/${name}`, { ...meta, ulid, shard: null, compaction: { ...meta.compaction, sources: [ulid], parents: [] } })
+    disk.rename(`${blocks}/${name}`, `${blocks}/${ulid}`)
+  }
+  disk.syncDirectory(blocks)
+  disk.rename(unfinished, sealedDirectory(dataDirectory))
+  disk.syncDirectory(`${dataDirectory}/promhive`)
+}
+
+/** False also if the block is damaged, because it is not served then. */
+function isForeign(disk: Disk, block: string): boolean {
+  try {
+    return readMeta(disk, block).shard === null
+  } catch {
+    return false
+  }
+}
+
+/** If the samples are sealed, empties the data directory except for the sealed blocks. The storage must be closed. */
+export function startOver(disk: Disk, dataDirectory: string): void {
+  const own = `${dataDirectory}/promhive`
+  const sealed = sealedDirectory(dataDirectory)
+  if (!disk.exists(sealed)) return
+  for (const name of blockNames(disk, dataDirectory)) deleteBlock(disk, dataDirectory, name)
+  disk.syncDirectory(dataDirectory)
+  for (const name of disk.list(own)) if (`${own}/${name}` !== sealed) disk.remove(`${own}/${name}`)
+  disk.syncDirectory(own)
+  disk.rename(sealed, broughtDirectory(dataDirectory))
+  disk.syncDirectory(own)
+}

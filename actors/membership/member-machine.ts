@@ -1,0 +1,49 @@
+// The life cycle of one process as a member of a hive. node-membership.ts sends the events, from the table and from heartbeats.
+//
+//   joining ──admitted──▶ active ◀──▶ draining ──▶ left ──restored by an operator──▶ joining
+//   from each of these: superseded, displaced
+import { setup } from 'xstate'
+import type { ClusterTable, NodeState } from '../../protocols/bus/cluster-table.ts'
+
+/** Why a process must stop acting as a member. Neither can be undone. */
+export type Fence = 'superseded' | 'displaced'
+
+/** The events `member`, `draining` and `left` say how the table lists the node. */
+export type MemberEvent = Readonly<{ type: 'admitted' | NodeState | Fence }>
+
+const fences = { superseded: 'superseded', displaced: 'displaced' } as const
+
+export const memberMachine = setup({ types: { events: {} as MemberEvent } }).createMachine({
+  id: 'member',
+  initial: 'joining',
+  states: {
+    // The node takes no writes until an established member knows of it. During a NATS outage, nodes answer queries without a warning if
+    // they reach every member in their own table, so they would miss the samples of a node that is not in it.
+    joining: { on: { admitted: 'active', ...fences } },
+    active: { tags: 'admitted', on: { draining: 'draining', left: 'left', ...fences } },
+    // Other nodes are taking over its replicas and its work.
+    draining: { tags: 'admitted', on: { member: 'active', left: 'left', ...fences } },
+    // It has no replicas and no work, but still passes on writes and queries.
+    left: { tags: 'admitted', on: { member: 'joining', draining: 'joining', ...fences } },
+    // A newer process runs as the same node, for example on a copy of the data directory.
+    superseded: { tags: 'fenced' },
+    // An older hive of the same name has returned to the NATS servers.
+    displaced: { tags: 'fenced' },
+  },
+})
+
+/** Whether a node has a replica or work. Only admitted nodes assign these, so such a node is an established member. */
+export function isEstablished({ rows, work }: ClusterTable, node: number): boolean {
+  return work.includes(node) || rows.some(({ ready, learning, partial = [] }) => [...ready, ...learning, ...partial].includes(node))
+}
+
+/**
+ * Whether a node is admitted without a heartbeat of an established member: it is established itself, or all established members are lost
+ * and drained. By draining a lost node, an operator declares that it will not come back.
+ */
+export function needsNoAdmission(table: ClusterTable, node: number, isLost: (node: number) => boolean): boolean {
+  return (
+    isEstablished(table, node) ||
+    table.nodes.every(({ number, state }) => !isEstablished(table, number) || (state !== 'member' && isLost(number)))
+  )
+}

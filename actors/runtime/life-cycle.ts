@@ -1,0 +1,35 @@
+// Steps a state machine that has no timers and no actions, and only says which state follows which. Unlike an actor it has no mailbox: the
+// owner sees the new state as soon as `send` returns, and does the work that belongs to it.
+import {
+  initialTransition,
+  transition,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  type EventFromLogic,
+  type StateValueFrom,
+} from 'xstate'
+
+export class LifeCycle<M extends AnyStateMachine> {
+  readonly #machine: AnyStateMachine
+  #snapshot: AnyMachineSnapshot
+
+  constructor(machine: M) {
+    this.#machine = machine
+    this.#snapshot = initialTransition(this.#machine)[0]
+  }
+
+  get state(): StateValueFrom<M> {
+    return this.#snapshot.value as StateValueFrom<M>
+  }
+
+  hasTag(tag: string): boolean {
+    return this.#snapshot.hasTag(tag)
+  }
+
+  /** Returns whether the state has changed. An event that the state does not expect is ignored. */
+  send(event: EventFromLogic<M>): boolean {
+    const before = this.state
+    this.#snapshot = transition(this.#machine, this.#snapshot, event)[0]
+    return this.state !== before
+  }
+}

@@ -1,0 +1,48 @@
+// The invariants of the hive's table, as assertions. A node checks them before it writes or accepts a table, so a bug cannot spread to the
+// other nodes, and every run of the simulator tests them. docs/internals/replication.md explains why each one matters.
+import { assert } from '../../src/base/assert.ts'
+import { nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
+
+const isDistinct = (numbers: readonly number[]): boolean => new Set(numbers).size === numbers.length
+
+/** What holds for every table, whichever version wrote it. */
+export function assertTable({ nodes, rows }: ClusterTable): void {
+  assert(isDistinct([0, ...nodes.map(({ number }) => number)]), 'the numbers of nodes are not distinct and positive')
+  assert(rows.length > 0 && (rows.length & (rows.length - 1)) === 0, `${rows.length} shards are not a power of two`)
+  for (const [shard, { ready, learning, partial = [], logs = [] }] of rows.entries()) {
+    assert(isDistinct([...ready, ...learning]) && isDistinct(partial), `shard ${shard}: a node is listed twice`)
+    assert(
+      logs.every(({ first }, i) => first > (logs[i - 1]?.first ?? 1)),
+      `shard ${shard}: a log does not begin after its predecessor`,
+    )
+  }
+}
+
+/** What holds for every change that a node writes. */
+export function assertChange(before: ClusterTable, next: ClusterTable): void {
+  assertTable(next)
+  assert(next.hive === before.hive && next.foundedMs === before.foundedMs, 'the identity of the hive has changed')
+  assert(next.rows.length === before.rows.length, 'the number of shards has changed')
+  for (const { number, incarnation } of next.nodes) {
+    const epoch = nodeOf(before, number)?.incarnation?.epoch ?? 0
+    assert((incarnation?.epoch ?? 0) >= epoch, `node ${number}: an older incarnation has replaced ${epoch}`)
+  }
+  for (const [shard, { logs = [] }] of before.rows.entries())
+    assert(
+      logs.every(({ first }, i) => next.rows[shard]!.logs?.[i]?.first === first),
+      `shard ${shard}: a log was forgotten`,
+    )
+}
+
+/** What holds for the rows that the planner proposes. Only a node itself can know that its replica has caught up. */
+export function assertPlan(before: readonly TableRow[], next: readonly TableRow[]): void {
+  for (const [shard, { ready, partial = [], logs }] of before.entries()) {
+    const row = next[shard]!
+    assert(ready.length === 0 || row.ready.length > 0, `shard ${shard}: the last in-sync replica was dropped`)
+    assert(
+      row.ready.every((node) => ready.includes(node) || partial.includes(node)),
+      `shard ${shard}: the planner has promoted a node without a replica`,
+    )
+    assert(row.logs === logs, `shard ${shard}: the planner has changed the logs`)
+  }
+}

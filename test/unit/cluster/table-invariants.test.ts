@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest'
+import { decodeTable, encodeTable, isOlder, scopeOf } from '../../../protocols/bus/cluster-table.ts'
+import { assertChange, assertPlan } from '../../../protocols/bus/table-invariants.ts'
+
+const node = (number, epoch = 5) => ({
+  number,
+  name: `n${number}`,
+  zone: '',
+  address: '',
+  state: 'member',
+  incarnation: { epoch, id: 'x' },
+})
+const row = { ready: [1], learning: [2], logs: [{ first: 100, base: 7 }] }
+const table = { format: 3, revision: 1, hive: 'b', foundedMs: 10, secret: '', copies: 2, nodes: [node(1), node(2)], rows: [row], work: [] }
+
+it.each([
+  [{ nodes: [node(1), node(1)] }, 'not distinct'],
+  [{ nodes: [node(1), node(2, 4)] }, 'an older incarnation'],
+  [{ hive: 'c' }, 'identity'],
+  [{ rows: [row, row] }, 'number of shards'],
+  [{ rows: [{ ...row, learning: [1] }] }, 'listed twice'],
+  [{ rows: [{ ...row, logs: undefined }] }, 'a log was forgotten'],
+  [{ rows: [{ ...row, logs: [...row.logs, { first: 50, base: 0 }] }] }, 'does not begin after'],
+])('refuses the change %j', (change, message) => {
+  assertChange(table, { ...table, nodes: [node(1, 6), node(2), node(3)] })
+  expect(() => assertChange(table, { ...table, ...change })).toThrow(message)
+})
+
+it.each([
+  [{ ready: [] }, 'last in-sync replica'],
+  [{ ready: [1, 2], learning: [] }, 'without a replica'],
+])('refuses the plan %j', (change, message) => {
+  assertPlan([row], [{ ...row, learning: [3] }])
+  expect(() => assertPlan([row], [{ ...row, ...change }])).toThrow(message)
+})
+
+it('orders hives by their founding, then by id, and those of release 0.1 first', () => {
+  const ordered = [{ hive: 'z' }, { hive: 'y', foundedMs: 9 }, { hive: 'a', foundedMs: 10 }, table]
+  for (const [i, one] of ordered.entries()) expect(ordered.map((other) => isOlder(one, other))).toEqual(ordered.map((_, j) => i < j))
+  expect(isOlder({ hive: 'a' }, { hive: 'z' })).toBe(false)
+})
+
+it('keeps the format and the stream names of a hive that release 0.1 founded', () => {
+  const old = decodeTable(encodeTable({ ...table, format: 1, foundedMs: undefined }))
+  expect([old.format, scopeOf(old)]).toEqual([2, ''])
+  expect(JSON.parse(Buffer.from(encodeTable(table)).toString())).toMatchObject({ format: 3, needs: '0.2.0' })
+  expect(scopeOf(decodeTable(encodeTable(table)))).toBe('b')
+})
