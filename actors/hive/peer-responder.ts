@@ -23,7 +23,7 @@ export type PeerResponderDependencies = Readonly<{
   random: Random
   dataDirectory: string
   /** Runs a hive-wide admin command on this node. */
-  obey: (order: AdminOrder) => Promise<void>
+  obey: (order: AdminOrder) => Promise<unknown>
   baseOf: (shard: number, before: number) => Base | null
   sentOf: (shard: number) => Uint8Array | null
   /** Number of spooled records that NATS has yet to accept. */
@@ -75,8 +75,10 @@ export class PeerResponder {
         return showHinted(this.#deps.workers, request)
       case 'cleanTombstones':
       case 'snapshot':
-        await this.#deps.obey(request)
-        return null
+      case 'startBackup':
+      case 'readBackup':
+      case 'endBackup':
+        return this.#deps.obey(request)
       case 'copy':
         return this.#transferShard(request.shard)
       case 'window':

@@ -91,7 +91,11 @@ export type HintRequest = Readonly<{
 /** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly number[]; startMs: number; endMs: number }>
 
-export type AdminOrder = Readonly<{ kind: 'cleanTombstones' }> | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
+export type AdminOrder =
+  | Readonly<{ kind: 'cleanTombstones' }>
+  | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
+  | Readonly<{ kind: 'startBackup' | 'endBackup'; name: string }>
+  | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
 
 export type CopiedFile = Readonly<{ name: string; bytes: number }>
 /**

@@ -1,10 +1,12 @@
 // The ways to run Promhive in the twin test, and what each everyday event does to them.
+import { execFile } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import type { Rng } from '../../src/base/rng.ts'
 import { startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
-import { ServerHome, type Server } from '../support/server.ts'
+import { node as runtime, program, ServerHome, type Server } from '../support/server.ts'
 import { hour } from './history.ts'
 import { commonFlags } from './reference.ts'
 
@@ -136,15 +138,17 @@ export abstract class Shape {
     await post(this.server, '/api/v1/admin/tsdb/clean_tombstones')
   }
 
-  /** Continues on new machines that have nothing but a snapshot. */
+  /** Continues on new machines that have nothing but a backup, or the parts of a snapshot. */
   async restore(): Promise<void> {
-    const { name } = await post(this.server, '/api/v1/admin/tsdb/snapshot')
     const old = this.nodes
+    const restored = join(old[0].home.path, 'restored')
+    if (this.rng.chance(0.5)) await promisify(execFile)(runtime, [program, 'cluster', 'backup', restored, `--url=${this.server.url}`])
+    else {
+      const { name } = await post(this.server, '/api/v1/admin/tsdb/snapshot')
+      for (const { home } of old) cpSync(join(home.dataDirectory, 'snapshots', name), restored, { recursive: true, force: false })
+    }
     for (const node of old) await this.retire(node, 'SIGKILL')
-    await this.addNode(({ home }) => {
-      for (const node of old)
-        cpSync(join(node.home.dataDirectory, 'snapshots', name), home.dataDirectory, { recursive: true, force: false })
-    })
+    await this.addNode(({ home }) => cpSync(restored, home.dataDirectory, { recursive: true }))
   }
 
   async join(): Promise<void> {}

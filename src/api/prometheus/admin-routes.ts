@@ -1,4 +1,5 @@
 // /api/v1/admin: deleting samples, and snapshots.
+import type { Backup } from '../../../protocols/http/backup-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -15,6 +16,10 @@ export interface AdminBackend {
   cleanTombstones(): Promise<void>
   /** Returns the name of the new directory in `snapshots` of the data directory. */
   snapshot(skipHead: boolean): Promise<string>
+  /** Takes a snapshot on every node, and keeps it for `readBackup` until `endBackup`. */
+  startBackup(): Promise<Backup>
+  readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array>
+  endBackup(name: string): Promise<void>
 }
 
 type Edge = EdgeOf<Readonly<{ admin: AdminBackend; language: QueryLanguage }>>

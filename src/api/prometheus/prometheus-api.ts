@@ -8,6 +8,7 @@ import { type Api, type EdgeTools, startEdge } from '../edge/server.ts'
 import { adminRoutes } from './admin-routes.ts'
 import { applicationRoutes } from './application-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
+import { backupRoutes } from './backup-routes.ts'
 import { clusterRoutes } from './cluster-routes.ts'
 import { dashboardRoutes } from './dashboard-routes.ts'
 import { federateRoute } from './federate.ts'
@@ -152,6 +153,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
     ...applicationRoutes(edge),
     ...orderRoutes(edge),
+    ...backupRoutes(edge),
     ...dashboardRoutes(edge),
     federateRoute(edge),
     ...manageRoutes(edge),

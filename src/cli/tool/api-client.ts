@@ -7,7 +7,7 @@ import { parseHttpClientConfig } from '../../config/http-client-file.ts'
 import { printProblem } from '../../schema/problem.ts'
 import { defaultHttpClientOptions, type HttpClientOptions } from '../../model/http-options.ts'
 import { parseGoFloat } from '../../model/number-text.ts'
-import type { Http, HttpClient } from '../../ports/http.ts'
+import type { Http, HttpClient, HttpResponse } from '../../ports/http.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 import type { CheckIo } from './check/io.ts'
 
@@ -19,7 +19,7 @@ export type ApiServer = Readonly<{
   headers: Readonly<Record<string, string>>
 }>
 
-const timeoutMs = 120_000
+const usualTimeoutMs = 120_000
 
 export class ApiClient {
   readonly #base: string
@@ -35,7 +35,12 @@ export class ApiClient {
   }
 
   /** @throws PromhiveError with the message that promtool prints behind `query error: `. */
-  async request(method: 'GET' | 'POST', path: string, parameters: Iterable<readonly [string, string]>): Promise<ApiAnswer> {
+  async request(
+    method: 'GET' | 'POST',
+    path: string,
+    parameters: Iterable<readonly [string, string]>,
+    timeoutMs = usualTimeoutMs,
+  ): Promise<ApiAnswer> {
     const form = new URLSearchParams(Array.from(parameters, ([name, value]): [string, string] => [name, value])).toString()
     const url = `${this.#base}${path}`
     const send = (as: 'GET' | 'POST'): ReturnType<HttpClient['request']> =>
@@ -57,32 +62,45 @@ export class ApiClient {
           })
     let response = await send(method)
     if (method === 'POST' && (response.status === 405 || response.status === 501)) response = await send('GET')
-    const text = decodeJsonText(response.body)
-    let json: { status?: unknown; data?: unknown; errorType?: unknown; error?: unknown; warnings?: unknown; infos?: unknown } | null
-    try {
-      json = JSON.parse(text) as typeof json
-    } catch {
-      json = null
-    }
-    if (json === null || (json.status !== 'success' && json.status !== 'error')) {
-      const kind =
-        response.status >= 500
-          ? 'server_error: server error'
-          : response.status >= 400
-            ? 'client_error: client error'
-            : 'bad_response: bad response code'
-      throw new PromhiveError(
-        'UNAVAILABLE',
-        `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}`,
-      )
-    }
-    if (json.status === 'error') throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`)
-    return { data: json.data, warnings: Array.isArray(json.warnings) ? json.warnings.map(String) : [] }
+    return decodeResponse(response)
+  }
+
+  /** Like `request`, for a response that is not JSON. */
+  async download(path: string, parameters: Readonly<Record<string, string>>): Promise<Uint8Array> {
+    const url = `${this.#base}${path}?${new URLSearchParams(parameters).toString()}`
+    const response = await this.#client.request({ method: 'GET', url, headers: this.#headers, timeoutMs: usualTimeoutMs, bodyBytesMax: 0 })
+    if (response.status !== 200) decodeResponse(response)
+    return response.body
   }
 
   close(): Promise<void> {
     return this.#client.close()
   }
+}
+
+/** Throws if the response is an error. */
+function decodeResponse(response: HttpResponse): ApiAnswer {
+  const text = decodeJsonText(response.body)
+  let json: { status?: unknown; data?: unknown; errorType?: unknown; error?: unknown; warnings?: unknown; infos?: unknown } | null
+  try {
+    json = JSON.parse(text) as typeof json
+  } catch {
+    json = null
+  }
+  if (json === null || (json.status !== 'success' && json.status !== 'error')) {
+    const kind =
+      response.status >= 500
+        ? 'server_error: server error'
+        : response.status >= 400
+          ? 'client_error: client error'
+          : 'bad_response: bad response code'
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}`,
+    )
+  }
+  if (json.status === 'error') throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`)
+  return { data: json.data, warnings: Array.isArray(json.warnings) ? json.warnings.map(String) : [] }
 }
 
 export function serverOf(

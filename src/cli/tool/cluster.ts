@@ -6,8 +6,9 @@ import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-
 import { describeGone } from '../../../actors/hive/data-loss-logger.ts'
 import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
+import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
-import { sleep, toolPorts, type ToolIo } from './tool-io.ts'
+import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 
 const askAgainMs = 1_000
 
@@ -64,6 +65,11 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   verb('evaluate <group> [file]', 'Evaluates a rule group now, on the node that is responsible for it.', (hive, group, _, file) =>
     hive.evaluate(group, file),
   )
+  verb(
+    'backup <directory>',
+    'Downloads all samples into a directory, on which a server, a Prometheus or a new hive can start.',
+    (hive, directory) => hive.backUp(directory),
+  )
   const pauseFor = ['--for <duration>', 'how long, at most 7d; 0 ends a pause', '1h'] as const
   verb('pause-target <job> [url]', 'Pauses the scraping of one target or all targets of a job.', (hive, job, { for: duration = '' }, url) =>
     hive.pauseTargets(job, url, duration),
@@ -78,9 +84,9 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
 
 class Hive {
   readonly #client: ApiClient
-  readonly #io: Pick<ToolIo, 'print' | 'flush'>
+  readonly #io: ToolIo
 
-  constructor(client: ApiClient, io: Pick<ToolIo, 'print' | 'flush'>) {
+  constructor(client: ApiClient, io: ToolIo) {
     this.#client = client
     this.#io = io
   }
@@ -104,6 +110,13 @@ class Hive {
       status = await this.#status()
     }
     for (const line of printStatus(status)) this.#io.print(line)
+    return exitCodes.success
+  }
+
+  async backUp(directory: string): Promise<ExitCode> {
+    const blocks = await backUp(directory, { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) })
+    const megabytes = (bytesOf(blocks.flatMap(({ files }) => files)) / 1e6).toFixed(1)
+    this.#io.print(`Wrote ${blocks.length} blocks, ${megabytes} MB. To use them: promhive serve --storage.tsdb.path=${directory}`)
     return exitCodes.success
   }
 

@@ -110,6 +110,21 @@ export function progressOf(io: ToolIo): Progress {
   return progressEvery(progressMs, () => toolPorts.clock.monotonicMs(), io.printError)
 }
 
+/** Reports how many bytes of all have been transferred. */
+export type ProgressBar = (done: number, total: number) => void
+
+/** Draws a bar on a terminal; elsewhere, prints a line now and then. */
+export function progressBar(io: ToolIo): ProgressBar {
+  const width = 40
+  const lines = progressOf(io)
+  return (done, total) => {
+    const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1)
+    const text = `${Math.floor((100 * done) / total)} %, ${megabytes(done)} of ${megabytes(total)} MB`
+    if (process.stderr.isTTY !== true) return lines(() => text)
+    writeAll(2, `\r[${'#'.repeat(Math.floor((width * done) / total)).padEnd(width)}] ${text}${done === total ? '\n' : ''}`)
+  }
+}
+
 /** A file that is read in pieces. Files without a size, such as pipes, are read to their end. It stays open until the process ends. */
 export function textFile(path: string): TextSource {
   const { disk } = toolPorts

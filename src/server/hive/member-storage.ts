@@ -2,6 +2,7 @@
 // and answers the other nodes' queries for these.
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { orderOthers } from '../../../actors/hive/admin-orders.ts'
 import { readBody } from '../../api/edge/read-body.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
@@ -79,7 +80,6 @@ const spoolBytesMax = 16 * 2 ** 30
 const viewDeadlineMs = 3_000
 /** A node that has been unresponsive for longer has missed a heartbeat. Nodes send one per second. */
 const heartbeatDueMs = 1_100
-const orderDeadlineMs = 600_000
 const requestBytesMax = 64 << 20
 
 /** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
@@ -116,7 +116,7 @@ export class MemberStorage implements HivePart {
   #departedWriters: DepartedWriters | null = null
   #remoteWrite: HiveRemoteWrite | null = null
   /** Executes this node's part of an order. */
-  obey: (order: AdminOrder) => Promise<void> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
+  obey: (order: AdminOrder) => Promise<unknown> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
 
   constructor(deps: MemberStorageDependencies) {
     this.#deps = deps
@@ -359,19 +359,9 @@ export class MemberStorage implements HivePart {
     return this.#replicas?.status() ?? []
   }
 
-  /**
-   * Sends an order to all other nodes. Throws if one of them fails.
-   * A snapshot does not need unresponsive nodes if others have their shards.
-   */
-  async order(order: AdminOrder): Promise<void> {
-    const { membership } = this.#deps
-    const { table, number } = membership
-    const isNeeded = (node: number): boolean => order.kind !== 'snapshot' || membership.isAlive(node)
-    const others = table.nodes.filter((node) => node.number !== number && node.state !== 'left' && isNeeded(node.number))
-    const missing = table.rows.findIndex(({ ready }) => !ready.some(isNeeded))
-    if (missing >= 0)
-      throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: no living node has shard ${missing}`, { shard: missing })
-    await Promise.all(others.map((node) => this.#peers.request(node.number, order, orderDeadlineMs)))
+  /** See orderOthers. */
+  order(order: AdminOrder, only?: string): Promise<Map<string, unknown>> {
+    return orderOthers(order, only, this.#deps.membership, this.#peers)
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */

@@ -25,7 +25,6 @@ import { channels, type Channel, type Pause } from '../../../protocols/bus/contr
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import { apiBuildInfo } from './build-info.ts'
-import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import type { Loaded } from './configuration.ts'
 import { featureList } from './feature-list.ts'
 import { labelledQueries, labelledSeries } from './labelled-backend.ts'
@@ -36,7 +35,7 @@ import { dashboards } from './dashboards.ts'
 import { withTargets } from './monitor-targets.ts'
 import { maxBlockMs } from '../storage/node-storage.ts'
 import { consoles } from './pages.ts'
-import { adminBackend, type NodeAdmin, selectExemplars, seriesBackend, tsdbStatus } from './series-backend.ts'
+import { selectExemplars, seriesBackend, tsdbStatus } from './series-backend.ts'
 import type { Settings } from './settings.ts'
 import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
@@ -70,8 +69,7 @@ export type BackendDependencies = Readonly<{
   queries: () => QueryService
   otlp: ApiBackend['otlp']
   profiles: ProfilesBackend
-  /** Passes an order to the other nodes of a hive; null on a node that is alone. */
-  orderOthers: ((order: AdminOrder) => Promise<void>) | null
+  admin: () => ApiBackend['admin']
   cluster: ClusterBackend | null
   alertmanager: ApiBackend['alertmanager']
   /** Asks this node's control plane. */
@@ -80,7 +78,6 @@ export type BackendDependencies = Readonly<{
 
 export function apiBackend(deps: BackendDependencies): ApiBackend {
   const { settings } = deps
-  const workers = (): Storage['workers'] => deps.storage().workers
   let madeFor: Storage | null = null
   let made: SeriesBackend | null = null
   const series = (): SeriesBackend => {
@@ -95,13 +92,6 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     }
     return made
   }
-  const admin = (): NodeAdmin =>
-    adminBackend(workers(), deps.storage().appender, {
-      disk: deps.disk,
-      clock: deps.clock,
-      random: deps.random,
-      dataDirectory: settings.dataDirectory,
-    })
   const queries: QueryBackend = {
     query: (query, signal) => deps.queries().instant(query, signal),
     queryRange: (query, signal) => deps.queries().range(query, signal),
@@ -135,15 +125,12 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     },
     status: statusBackend(deps),
     admin: {
-      deleteSeries: (matchers, startMs, endMs) => admin().deleteSeries(matchers, startMs, endMs),
-      async cleanTombstones() {
-        await Promise.all([admin().cleanTombstones(), deps.orderOthers?.({ kind: 'cleanTombstones' })])
-      },
-      async snapshot(skipHead) {
-        const name = await admin().snapshot(skipHead)
-        await deps.orderOthers?.({ kind: 'snapshot', name, skipHead })
-        return name
-      },
+      deleteSeries: (matchers, startMs, endMs) => deps.admin().deleteSeries(matchers, startMs, endMs),
+      cleanTombstones: () => deps.admin().cleanTombstones(),
+      snapshot: (skipHead) => deps.admin().snapshot(skipHead),
+      startBackup: () => deps.admin().startBackup(),
+      readBackup: (name, node, path, position) => deps.admin().readBackup(name, node, path, position),
+      endBackup: (name) => deps.admin().endBackup(name),
     },
     appender: deps.appender,
     takesReplicaTags: deps.takesReplicaTags,

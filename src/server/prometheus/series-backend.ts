@@ -6,7 +6,6 @@ import { compareLabels, compareText, labelsKey, type Labels } from '../../model/
 import type { Histogram } from '../../model/histogram.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
 import { unpackLabels } from '../../model/packed-labels.ts'
-import { type AdminBackend } from '../../api/prometheus/admin-routes.ts'
 import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
 import { type Found, type QueryBackend, type SeriesExemplars } from '../../api/prometheus/query-routes.ts'
 import { type LatestSamples, type SeriesBackend } from '../../api/prometheus/series-routes.ts'
@@ -14,13 +13,9 @@ import { type TsdbStatus } from '../../api/prometheus/status-routes.ts'
 import { LabelLists } from '../../../actors/query/label-lists.ts'
 import type { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { RemoteRead } from '../../../actors/remote-read/reader.ts'
-import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
-import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
 import { cardinalityOfAll } from '../../tsdb/head/cardinality.ts'
 import type { Storage } from '../storage/storage.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
 import {
   operations,
@@ -29,7 +24,6 @@ import {
   type SelectRequest,
   type SeriesHolders,
 } from '../../../actors/storage-shard/shared/operations.ts'
-import type { Random } from '../../ports/random.ts'
 
 /**
  * @param remote other servers that may have more series. Like Prometheus, this does not ask them for names and values of labels.
@@ -154,55 +148,6 @@ export async function tsdbStatus(holders: SeriesHolders, limit: number): Promise
     minTimeMs: Number.isFinite(minTime) ? minTime : maxTimeMs,
     maxTimeMs: Number.isFinite(maxTime) ? maxTime : minTimeMs,
     ...lists,
-  }
-}
-
-/** `name`: the name of a snapshot that other nodes write as well. */
-export type NodeAdmin = AdminBackend & Readonly<{ snapshot: (skipHead: boolean, name?: string) => Promise<string> }>
-
-export function adminBackend(
-  workers: StorageWorkers,
-  appender: LogAppender,
-  deps: Readonly<{ disk: Disk; clock: Clock; random: Random; dataDirectory: string }>,
-): NodeAdmin {
-  /** Snapshots that are being written. They get their final names when they are complete. */
-  const unfinished = new Set<string>()
-  return {
-    async deleteSeries(matchers, startMs, endMs) {
-      await appender.deleteSeries(matchers, startMs, endMs)
-    },
-    async cleanTombstones() {
-      await workers.requestAll(operations.cleanTombstones, null)
-    },
-    async snapshot(skipHead: boolean, given?: string) {
-      const { disk, clock, random, dataDirectory } = deps
-      const time = new Date(clock.nowMs())
-        .toISOString()
-        .replace(/[-:]/g, '')
-        .replace(/\.\d+Z$/, 'Z')
-      const tail = Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('')
-      const name = given ?? `${time}-${tail}`
-      const all = `${dataDirectory}/snapshots`
-      if (disk.exists(`${all}/${name}`)) throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
-      makeDurableDirectory(disk, all)
-      // Removes unfinished snapshots of servers that were killed
-      for (const left of disk.list(all)) if (left.endsWith('.tmp') && !unfinished.has(left)) disk.remove(`${all}/${left}`)
-      const temporary = `${name}.tmp`
-      unfinished.add(temporary)
-      try {
-        makeDurableDirectory(disk, `${all}/${temporary}`)
-        await appender.drain()
-        await workers.requestAll(operations.snapshotTo, { directory: `${all}/${temporary}`, skipHead })
-        disk.rename(`${all}/${temporary}`, `${all}/${name}`)
-        disk.syncDirectory(all)
-        return name
-      } catch (thrown) {
-        disk.remove(`${all}/${temporary}`)
-        throw thrown
-      } finally {
-        unfinished.delete(temporary)
-      }
-    },
   }
 }
 

@@ -31,6 +31,7 @@ import { nodeSockets } from '../../ports/node/sockets.ts'
 import { nodeWatcher } from '../../ports/node/watcher.ts'
 import { decompressors } from '../storage/decompressors.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'
+import { Admin } from './admin.ts'
 import { apiBackend, type BackendDependencies } from './backend.ts'
 import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
@@ -42,7 +43,6 @@ import { profilesBackend } from './profiles.ts'
 import { Roles } from './roles.ts'
 import type { DashboardMaps } from '../../monitors/dashboard-maps.ts'
 import { ruleFileParser } from './rule-reload.ts'
-import { adminBackend } from './series-backend.ts'
 import type { Settings } from './settings.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
@@ -86,6 +86,7 @@ type Opened = Readonly<{
   storage: Storage
   roles: Roles
   history: ServerHistory | null
+  admin: Admin
   /** Asks all nodes of a hive; null outside a hive. */
   everyone: ReturnType<typeof requestEveryone> | null
 }>
@@ -259,16 +260,17 @@ export class Server {
       ...(history !== null && { history: history.queries }),
       ownAlertmanager: alertmanager === null ? null : (alerts) => alertmanager.take(alerts),
     })
-    if (member === null) return { storage, roles, history, everyone: null }
+    const { workers, appender } = storage
+    const orderOthers = member === null ? null : member.storage.order.bind(member.storage)
+    const admin = new Admin({ workers, appender, disk, clock, random, dataDirectory, orderOthers })
+    if (member === null) return { storage, roles, history, admin, everyone: null }
     const { control } = roles
-    const admin = adminBackend(storage.workers, storage.appender, { disk, clock, random, dataDirectory })
-    member.storage.obey = async (order) =>
-      order.kind === 'snapshot' ? void (await admin.snapshot(order.skipHead, order.name)) : admin.cleanTombstones()
+    member.storage.obey = (order) => admin.obey(order)
     control.handle(channels.shardReplicas, () => member.storage.replicas())
     control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
     const everyone = requestEveryone({ ...member.hive, request: (channel, request) => control.request(channel, request), logger })
     roles.requestEveryone = everyone.request
-    return { storage, roles, history, everyone }
+    return { storage, roles, history, admin, everyone }
   }
 
   /**
@@ -400,7 +402,7 @@ export class Server {
       storage: () => opened(this.#opened).storage,
       replay: () => opening.replay,
       queries: () => opened(this.#opened).roles.queries,
-      orderOthers: member === null ? null : (order) => member.storage.order(order),
+      admin: () => opened(this.#opened).admin,
       cluster:
         member === null
           ? null

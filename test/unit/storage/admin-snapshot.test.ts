@@ -1,13 +1,20 @@
 import { expect, it } from 'vitest'
-import { adminBackend } from '../../../src/server/prometheus/series-backend.ts'
+import { orderOthers } from '../../../actors/hive/admin-orders.ts'
+import { distinctBlocks } from '../../../src/cli/tool/backup.ts'
+import { Admin } from '../../../src/server/prometheus/admin.ts'
+import { backupIdleMsMax, backupPieceBytes } from '../../../src/server/storage/backup-files.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 
+function adminOf(disk, workers, clock = simulatedClock()) {
+  const appender = { drain: () => Promise.resolve() }
+  return new Admin({ workers, appender, disk, clock, random: simulatedRandom(1), dataDirectory: 'data', orderOthers: null })
+}
+
 it('gives a snapshot its name when it is whole, and removes what is left of others', async () => {
   const disk = simulatedDisk(seededRng(1))
-  const random = simulatedRandom(1)
   let fails = true
   const seen = []
   const workers = {
@@ -17,7 +24,7 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
       return fails ? Promise.reject(new Error('disk full')) : Promise.resolve([])
     },
   }
-  const admin = adminBackend(workers, { drain: () => Promise.resolve() }, { disk, clock: simulatedClock(), random, dataDirectory: 'data' })
+  const admin = adminOf(disk, workers)
   await expect(admin.snapshot(false)).rejects.toThrow('disk full')
   expect(disk.list('data/snapshots')).toEqual([])
   disk.makeDirectory('data/snapshots/killed.tmp/01BLOCK')
@@ -26,4 +33,43 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
   expect(seen[1]).toEqual([`${name}.tmp`])
   expect(disk.list('data/snapshots')).toEqual([name])
   expect(disk.list(`data/snapshots/${name}`)).toEqual(['01BLOCK'])
+})
+
+it('serves a backup in pieces for as long as it is read', async () => {
+  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock()]
+  const sizes = { same: backupPieceBytes, larger: backupPieceBytes + 1 }
+  const requestAll = (_, { directory }) => {
+    disk.makeDirectory(`${directory}/B`)
+    for (const [name, bytes] of Object.entries(sizes)) disk.write(`${directory}/B/${name}`, new Uint8Array(bytes))
+    return Promise.resolve([])
+  }
+  const admin = adminOf(disk, { requestAll }, clock)
+  const { name, parts } = await admin.startBackup()
+  expect(parts).toEqual([{ node: '', files: ['larger', 'same'].map((file) => ({ path: `B/${file}`, bytes: sizes[file] })) }])
+  const lengths = []
+  for (const [path, position] of [['B/same', 0], ['B/same', backupPieceBytes], ['B/larger', 0], ['B/larger', backupPieceBytes]]) {
+    await clock.advance(backupIdleMsMax - 1)
+    lengths.push((await admin.readBackup(name, '', path, position)).length)
+  } // prettier-ignore
+  expect(lengths).toEqual([backupPieceBytes, 0, backupPieceBytes, 1])
+  await expect(admin.readBackup(name, '', '../../lock', 0)).rejects.toThrow('has no file')
+  await clock.advance(backupIdleMsMax)
+  await expect(admin.readBackup(name, '', 'B/same', 0)).rejects.toThrow('has expired')
+  expect([disk.list('data/promhive/backups'), disk.list('data/snapshots')]).toEqual([[], []])
+})
+
+it('takes the largest of the blocks with one name, and refuses paths that leave the directory', () => {
+  const part = (node, bytes, path = 'B/index') => ({ node, files: [{ path, bytes }] })
+  expect(distinctBlocks({ parts: [part('', 5), part('b', 9), part('c', 7)] }).map(({ node }) => node)).toEqual(['b'])
+  for (const path of ['../x/index', 'B/../../x', '/B/index'])
+    expect(() => distinctBlocks({ parts: [part('', 1, path)] })).toThrow('no file')
+})
+
+it('fails a snapshot during which a shard has moved', async () => {
+  const nodes = ['a', 'b'].map((name, number) => ({ name, number, state: 'member' }))
+  const membership = { number: 0, isAlive: () => true, table: { nodes, rows: [{ ready: [0] }] } }
+  const order = { kind: 'snapshot', name: 'n', skipHead: false }
+  expect([...(await orderOthers(order, undefined, membership, { request: () => Promise.resolve(null) }))]).toEqual([['b', null]])
+  const moving = { request: () => Promise.resolve((membership.table = { nodes, rows: [{ ready: [1] }] })) }
+  await expect(orderOthers(order, undefined, membership, moving)).rejects.toThrow('has just moved')
 })

@@ -1,0 +1,42 @@
+// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data.
+import type { AdminOrder } from '../../protocols/bus/peer-message.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { Membership } from '../membership/membership.ts'
+import type { Peers } from './peers.ts'
+
+const deadlineMs = 600_000
+
+/**
+ * Returns the responses by the nodes' names, and throws if a node fails. Only removing deleted samples needs unresponsive nodes too.
+ * @param only the name of the only node that gets the order.
+ */
+export async function orderOthers(
+  order: AdminOrder,
+  only: string | undefined,
+  membership: Pick<Membership, 'table' | 'number' | 'isAlive'>,
+  peers: Pick<Peers, 'request'>,
+): Promise<Map<string, unknown>> {
+  const before = membership.table
+  const asked = before.nodes.filter(
+    ({ number, name, state }) =>
+      state !== 'left' && (only === undefined ? order.kind === 'cleanTombstones' || membership.isAlive(number) : name === only),
+  )
+  const demandAllShards = (): void => {
+    if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
+    // A shard that moves meanwhile may leave one node before its snapshot, and reach another after its snapshot
+    const isKept = (node: number, shard: number): boolean =>
+      asked.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
+    const shard = before.rows.findIndex(({ ready }, i) => !ready.some((node) => isKept(node, i)))
+    if (shard >= 0)
+      throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: no living node has shard ${shard}, or it has just moved`, {
+        shard,
+      })
+  }
+  demandAllShards()
+  const others = asked.filter(({ number }) => number !== membership.number)
+  const responses = await Promise.all(
+    others.map(async ({ number, name }) => [name, await peers.request(number, order, deadlineMs)] as const),
+  )
+  demandAllShards()
+  return new Map(responses)
+}

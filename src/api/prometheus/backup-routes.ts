@@ -1,0 +1,35 @@
+// /api/promhive/backups: lets a client download the snapshots of all nodes of a hive through one of them.
+import { PromhiveError } from '../../base/errors.ts'
+import { success } from '../edge/envelope.ts'
+import type { Handler, Route } from '../edge/routes.ts'
+import type { Edge } from './backend.ts'
+import { invalidParameter } from './parameters.ts'
+import { demanded } from './target-routes.ts'
+
+export function backupRoutes({ backend, options }: Edge): Route[] {
+  const route = (method: string, path: string, handler: Handler): Route => ({
+    methods: [method],
+    path: `/api/promhive/backups/${path}`,
+    right: 'admin',
+    api: true,
+    compress: false,
+    serverOnly: true,
+    handler(request) {
+      if (options.enableAdminApi) return handler(request)
+      throw new PromhiveError('UNAVAILABLE', 'backups are part of the admin API: start this server with --web.enable-admin-api')
+    },
+  })
+  return [
+    route('POST', 'start', async () => success(await backend.admin.startBackup())),
+    route('GET', 'file', async ({ form }) => {
+      const position = form.first('position') || '0'
+      if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
+      const piece = await backend.admin.readBackup(demanded(form, 'name'), form.first('node'), demanded(form, 'path'), Number(position))
+      return { status: 200, contentType: 'application/octet-stream', body: [piece] }
+    }),
+    route('POST', 'end', async ({ form }) => {
+      await backend.admin.endBackup(demanded(form, 'name'))
+      return success(null)
+    }),
+  ]
+}

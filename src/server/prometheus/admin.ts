@@ -1,0 +1,139 @@
+// Deletions, snapshots and backups: on this node, and on all nodes of a hive.
+import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
+import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
+import type { BackupFile } from '../../../protocols/http/backup-responses.ts'
+import type { AdminBackend } from '../../api/prometheus/admin-routes.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { quote } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Random } from '../../ports/random.ts'
+import { BackupFiles } from '../storage/backup-files.ts'
+
+/** Sends an order to the other nodes of a hive, or only to the one with this name. Returns the responses by the nodes' names. */
+export type OrderOthers = (order: AdminOrder, only?: string) => Promise<ReadonlyMap<string, unknown>>
+
+export type AdminDependencies = Readonly<{
+  workers: StorageWorkers
+  appender: LogAppender
+  disk: Disk
+  clock: Clock
+  random: Random
+  dataDirectory: string
+  /** Null on a node that is alone. */
+  orderOthers: OrderOthers | null
+}>
+
+export class Admin implements AdminBackend {
+  readonly #deps: AdminDependencies
+  readonly #orderOthers: OrderOthers
+  readonly #backups: BackupFiles
+  /** Snapshots that are being written. They get their final names when they are complete. */
+  readonly #unfinished = new Set<string>()
+
+  constructor(deps: AdminDependencies) {
+    this.#deps = deps
+    this.#orderOthers = deps.orderOthers ?? (() => Promise.resolve(new Map()))
+    this.#backups = new BackupFiles(deps)
+  }
+
+  async deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void> {
+    await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
+  }
+
+  async cleanTombstones(): Promise<void> {
+    await this.#everywhere({ kind: 'cleanTombstones' })
+  }
+
+  async snapshot(skipHead: boolean): Promise<string> {
+    const name = this.#newName()
+    await this.#everywhere({ kind: 'snapshot', name, skipHead })
+    return name
+  }
+
+  async startBackup(): ReturnType<AdminBackend['startBackup']> {
+    const name = this.#newName()
+    try {
+      const parts = Array.from(await this.#everywhere({ kind: 'startBackup', name }), ([node, files]) => {
+        if (Array.isArray(files)) return { node, files: files as BackupFile[] }
+        throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
+      })
+      return { name, parts }
+    } catch (thrown) {
+      await this.endBackup(name).catch(() => {})
+      throw thrown
+    }
+  }
+
+  async readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array> {
+    if (node === '') return this.#backups.read(name, path, position)
+    const piece = (await this.#orderOthers({ kind: 'readBackup', name, path, position }, node)).get(node)
+    if (!(piece instanceof Uint8Array)) throw new PromhiveError('NOT_FOUND', `there is no other node ${quote(node)}`)
+    return piece
+  }
+
+  async endBackup(name: string): Promise<void> {
+    await this.#everywhere({ kind: 'endBackup', name })
+  }
+
+  /** Carries out an order on this node's own data. */
+  async obey(order: AdminOrder): Promise<unknown> {
+    switch (order.kind) {
+      case 'cleanTombstones':
+        await this.#deps.workers.requestAll(operations.cleanTombstones, null)
+        return null
+      case 'snapshot':
+        await this.#writeSnapshot(order.name, order.skipHead)
+        return null
+      case 'startBackup':
+        return this.#backups.add(order.name, await this.#writeSnapshot(order.name, false))
+      case 'readBackup':
+        return this.#backups.read(order.name, order.path, order.position)
+      case 'endBackup':
+        this.#backups.remove(order.name)
+        return null
+    }
+  }
+
+  /** Returns the responses of all nodes; this node's has the name ''. */
+  async #everywhere(order: AdminOrder): Promise<Map<string, unknown>> {
+    const [own, others] = [this.obey(order), this.#orderOthers(order)]
+    // After a failure, the caller can clean up only when all work has ended
+    await Promise.allSettled([own, others])
+    return new Map([['', await own], ...(await others)])
+  }
+
+  #newName(): string {
+    const { clock, random } = this.#deps
+    const time = new Date(clock.nowMs()).toISOString().replace(/[-:]|\.\d+/g, '')
+    return `${time}-${Buffer.from(random.bytes(8)).toString('hex')}`
+  }
+
+  /** Returns the snapshot's directory. */
+  async #writeSnapshot(name: string, skipHead: boolean): Promise<string> {
+    const { disk, dataDirectory, appender, workers } = this.#deps
+    const all = `${dataDirectory}/snapshots`
+    if (disk.exists(`${all}/${name}`)) throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
+    makeDurableDirectory(disk, all)
+    // Removes unfinished snapshots of servers that were killed
+    for (const left of disk.list(all)) if (left.endsWith('.tmp') && !this.#unfinished.has(left)) disk.remove(`${all}/${left}`)
+    const temporary = `${name}.tmp`
+    this.#unfinished.add(temporary)
+    try {
+      makeDurableDirectory(disk, `${all}/${temporary}`)
+      await appender.drain()
+      await workers.requestAll(operations.snapshotTo, { directory: `${all}/${temporary}`, skipHead })
+      disk.rename(`${all}/${temporary}`, `${all}/${name}`)
+      disk.syncDirectory(all)
+      return `${all}/${name}`
+    } catch (thrown) {
+      disk.remove(`${all}/${temporary}`)
+      throw thrown
+    } finally {
+      this.#unfinished.delete(temporary)
+    }
+  }
+}
