@@ -13,6 +13,8 @@ import { showHinted } from './hint-sender.ts'
 import { filesBelow } from './replica-fetcher.ts'
 import type { OwnReplicas } from './hive-holders.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
+import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
+import { priorities } from '../../src/base/query-memory/pool.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
@@ -43,6 +45,10 @@ const askable = new Map<string, Operation<unknown, unknown>>(
 ) // prettier-ignore
 /** A transfer that has not been read for this long is removed when the next one starts. */
 const forgottenMs = 600_000
+/** The other node holds memory while an operation waits here, and this node's queries may be waiting there. So the wait is short. */
+const memoryWaitMs = 2_000
+/** Smaller responses are sent at once, and need not keep their memory reserved. */
+const heldBytesMin = 1 << 20
 
 export class PeerResponder {
   readonly #deps: PeerResponderDependencies
@@ -66,11 +72,8 @@ export class PeerResponder {
 
   async respond(request: PeerRequest, gone: Cancellation): Promise<unknown> {
     switch (request.kind) {
-      case 'ask': {
-        const operation = askable.get(request.operation)
-        if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
-        return this.#deps.own.request(operation, request.question, request, gone)
-      }
+      case 'ask':
+        return this.#runOperation(request, gone)
       case 'early':
         return showHinted(this.#deps.workers, request)
       case 'cleanTombstones':
@@ -100,6 +103,23 @@ export class PeerResponder {
       case 'look':
         return this.#deps.own.view(request.shards, request.revision)
     }
+  }
+
+  /** Runs an operation within this node's memory for queries. @param signal must also fire when the response has been sent. */
+  #runOperation(request: Extract<PeerRequest, { kind: 'ask' }>, signal: Cancellation): Promise<unknown> {
+    const { own, workers } = this.#deps
+    const operation = askable.get(request.operation)
+    if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
+    const priority = request.isForRule === true ? priorities.rule : priorities.peer
+    const demand = { priority, signal, timeoutMs: memoryWaitMs, advice: 'select fewer series, use a larger step or a shorter range' }
+    return workers.queryMemory.run(demand, async (reservation) => {
+      const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
+      // For the responses, their message, and the smaller buffers that it outgrows
+      const bytes = copiedBytes(responses)
+      reservation.reserve(3 * bytes)
+      if (bytes > heldBytesMin && !signal.aborted) signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
+      return responses
+    })
   }
 
   async #transferShard(shard: number): Promise<FileTransfer> {

@@ -14,9 +14,14 @@ import {
   type PeerRequest,
 } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
+import { priorities } from '../../src/base/query-memory/pool.ts'
+import { reservationOf } from '../../src/base/query-memory/reservation.ts'
+import { ReservedBody } from '../../src/ports/reserved-body.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
+/** Memory for each byte of a response: the body, the smaller buffers that it has outgrown, and the decoded columns. */
+const responseExpansion = 3
 /** The interval and timeout of pings while a request is pending. */
 const patienceMs = 2_000
 
@@ -59,9 +64,12 @@ export class Peers {
       if (wasAlive && !membership.isAlive(node)) cancel()
     })
     const unwait = this.#whileReached(peer, cancel)
+    const reservation = reservationOf(signal)
+    const into = reservation === null ? undefined : new ReservedBody(reservation, responseExpansion)
+    const sent = request.kind === 'ask' && reservation?.priority === priorities.rule ? { ...request, isForRule: true } : request
     let response: HttpResponse
     try {
-      response = await this.#send(peer, request, timeoutMs, stop)
+      response = await this.#send(peer, sent, timeoutMs, stop, into)
     } catch (thrown) {
       if (signal?.aborted === true) throw thrown
       throw new PromhiveError(
@@ -76,12 +84,18 @@ export class Peers {
       unwatch()
       unwait()
     }
+    into?.checkComplete()
     if (response.status === 200) return decodePeerMessage(response.body)
-    if (response.status === 500) throw decodeFailure(response.body)
+    if (response.status === 500) {
+      const failure = decodeFailure(response.body)
+      // The query releases its memory here before it tries again, because the other node's queries may be waiting for just that
+      if (failure.detail['isWaitingForMemory'] === true) reservation?.restart()
+      throw failure
+    }
     throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: it responds with ${response.status}`, { node })
   }
 
-  #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<HttpResponse> {
+  #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation, into?: ReservedBody): Promise<HttpResponse> {
     return this.#client(peer).request({
       method: 'POST',
       url: peer.address + peerPath,
@@ -91,6 +105,7 @@ export class Peers {
       bodyBytesMax: responseBytesMax,
       compression: false,
       ...(signal !== undefined && { signal }),
+      ...(into !== undefined && { into }),
     })
   }
 

@@ -34,6 +34,8 @@ export type QueryRequest = Readonly<{
   queuedMs: number
   /** False: the query fails if some samples cannot be read. */
   partialResponse?: boolean
+  /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
+  isStreamed?: boolean
 }>
 
 /** What a query has read. `perStep` is set if it was requested and promql-per-step-stats is on. */
@@ -53,8 +55,10 @@ type Timings = Readonly<{
   /** Warnings about samples that could not be read; undefined if the result is complete. */
   lacks?: readonly string[]
 }>
+export type ResponsePiece = Readonly<{ data: readonly Uint8Array[]; isLast: boolean }>
 export type QueryResponse = Timings &
-  Readonly<{ data: readonly Uint8Array[]; truncated: boolean; warnings: readonly string[]; infos: readonly string[] }>
+  ResponsePiece &
+  Readonly<{ truncated: boolean; warnings: readonly string[]; infos: readonly string[] }>
 /** The response for the form `cost`. */
 export type CostResponse = Timings & Readonly<{ cost: QueryCost; warnings: readonly string[] }>
 export type VectorResponse = Timings &
@@ -82,7 +86,7 @@ export type RemoteColumns = Readonly<{
   weights?: Float64Array | null
 }>
 /** Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read. */
-export type ProvideRequest = Readonly<{ id: number; results: readonly (readonly PackedLeafResult[])[]; hidden?: HiddenSteps }>
+export type ProvideRequest = Readonly<{ id: number; results: (readonly PackedLeafResult[])[]; hidden?: HiddenSteps }>
 /** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
   | Readonly<{ kind: 'leaves'; id: number; leaves: readonly Leaf[] }>

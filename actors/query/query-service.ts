@@ -2,7 +2,7 @@
 // data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves (the parts that read samples) go to all
 // holders of series, and one worker combines their results.
 //
-//   query ─▶ gate (--query.max-concurrency) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
+//   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { releasePages } from '../../src/base/shared-pages.ts'
@@ -27,6 +27,10 @@ import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
 import { CostMetrics } from './cost-metrics.ts'
 import type { QueryCost } from '../../src/promql/engine.ts'
 import type { CostResponse, LeavesRequest, QueryRequest, QueryResponse, SampleCounts, VectorResponse } from './query-protocol.ts'
+import { priorities, type Priority } from '../../src/base/query-memory/pool.ts'
+import type { Reservation, ResponseHold } from '../../src/base/query-memory/reservation.ts'
+import { QuerySlots } from './query-slots.ts'
+import { responseStream } from './response-stream.ts'
 
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
@@ -56,6 +60,9 @@ export type QueryServiceOptions = Readonly<{
 
 export type QueryAnswer = Readonly<{
   data: readonly Uint8Array[]
+  /** Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must release. */
+  rest?: AsyncIterable<Uint8Array>
+  hold?: ResponseHold
   truncated: boolean
   warnings: readonly string[]
   infos: readonly string[]
@@ -75,6 +82,8 @@ export type QueryInput = Readonly<{
   cost: CostInput | null
   /** Whether an incomplete response is returned with a warning, or refused; default: true. */
   partialResponse?: boolean
+  /** Whether the caller can take a streamed response; default: false. */
+  isStreamed?: boolean
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
 
@@ -100,7 +109,7 @@ export class QueryService {
   /** Running queries of clients, without those of rules. */
   readonly running = new RunningQueries()
   readonly #options: QueryServiceOptions
-  readonly #waiting: (() => void)[] = []
+  readonly #slots: QuerySlots
   #turn = 0
   readonly #active: Numbers
   readonly #queued: Slice
@@ -116,6 +125,7 @@ export class QueryService {
 
   constructor(options: QueryServiceOptions) {
     this.#options = options
+    this.#slots = new QuerySlots(options.active, options.clock)
     const { metrics } = options
     this.#active = metrics.gauge('prometheus_engine_queries', 'The current number of queries being executed or waiting.')
     metrics.gauge('prometheus_engine_queries_concurrent_max', 'The max number of concurrent queries.').set(options.concurrencyMax)
@@ -244,7 +254,11 @@ export class QueryService {
     }
   }
 
-  async #json(request: QueryRequest, { origin, partialResponse = true }: QueryInput, signal: Cancellation): Promise<QueryAnswer> {
+  async #json(
+    request: QueryRequest,
+    { origin, partialResponse = true, isStreamed = false }: QueryInput,
+    signal: Cancellation,
+  ): Promise<QueryAnswer> {
     const { clientIp: clientIP, method, path, span } = origin
     const { clock } = this.#options
     const cancel = new Cancel()
@@ -254,7 +268,7 @@ export class QueryService {
     const id = this.running.enter(request.query, clientIP, clock.nowMs(), cancel)
     try {
       return await this.#run<QueryResponse>(
-        { ...request, partialResponse },
+        { ...request, partialResponse, isStreamed },
         { httpRequest: { clientIP, method, path }, span: span ?? null },
         cancel,
       )
@@ -264,28 +278,30 @@ export class QueryService {
     }
   }
 
-  /** Waits for a concurrency slot, and runs the query. The slot is freed when all work has stopped, which may be after a timeout. */
+  /** Runs the query when there is memory and a concurrency slot for it, and records how it went. */
   async #run<T extends QueryResponse | VectorResponse | CostResponse>(
     request: QueryRequest,
     origin: QueryOrigin | null,
     signal: Cancellation,
   ): Promise<T> {
-    const { clock } = this.#options
+    const { clock, workers } = this.#options
     const asked = clock.monotonicMs()
+    const priority = priorityOf(request, origin)
+    const demand = { priority, signal, timeoutMs: request.timeoutMs, advice: adviceFor(request) }
+    /** When the last attempt began to run; null if none has. */
+    let entered = null as number | null
+    const queued = (): number => entered! - asked
     this.#active.inc()
-    let slot: number
     try {
-      slot = this.#options.active.insert(request.query) ?? (await this.#turnOf(request.query, request.timeoutMs, signal))
-    } catch (thrown) {
-      this.#active.inc(-1)
-      throw thrown
-    }
-    const entered = clock.monotonicMs()
-    const queuedMs = entered - asked
-    this.#queued.observe(queuedMs)
-    const timeoutMs = request.timeoutMs - queuedMs
-    try {
-      const response = await this.#answered<T>({ ...request, queuedMs, timeoutMs }, slot, signal, origin?.span ?? null)
+      const response = await workers.queryMemory.run(demand, async (reservation) => {
+        const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - asked)
+        const leave =
+          this.#slots.tryEnter(request.query, priority) ?? (await this.#slots.wait(request.query, priority, leftMs(), reservation))
+        entered = clock.monotonicMs()
+        const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
+        return this.#answered<T>(attempt, leave, reservation, origin?.span ?? null)
+      })
+      const queuedMs = queued()
       this.#prepared.observe(response.prepareMs)
       this.#evaluated.observe(response.evalMs)
       this.#sorted.observe(response.sortMs)
@@ -296,50 +312,53 @@ export class QueryService {
       if (origin?.span) traceQuery(origin.span, request.query, asked, clock.monotonicMs(), { queuedMs, ...response })
       return response
     } catch (thrown) {
-      this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
+      if (entered !== null) this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
       // As in Prometheus, a query that cannot be parsed is neither logged nor counted
-      if (!(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
+      if (entered !== null && !(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
+        const queuedMs = queued()
         const evalMs = clock.monotonicMs() - entered
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
         if (origin?.span) traceQuery(origin.span, request.query, asked, clock.monotonicMs(), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 })
       }
       throw thrown
+    } finally {
+      this.#active.inc(-1)
+      if (entered !== null) this.#queued.observe(queued())
     }
   }
 
-  /** Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot once it stops. */
+  /**
+   * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot and its memory once it
+   * has stopped.
+   */
   #answered<T extends QueryResponse | VectorResponse | CostResponse>(
     request: QueryRequest,
-    slot: number,
-    signal: Cancellation,
+    leave: () => void,
+    reservation: Reservation,
     span: Span | null,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const stop = new Cancel()
-      let gone = false
-      const fail = (thrown: PromhiveError): void => {
-        gone = true
-        reject(thrown)
-        stop.cancel()
-      }
-      const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
+      const canceled = (): void => reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       // After its deadline, the worker may be busy with other queries, and the caller must not wait for that
-      const timer = this.#options.clock.after(request.timeoutMs, () =>
-        fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation')),
-      )
+      const timer = this.#options.clock.after(request.timeoutMs, () => {
+        reject(new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation'))
+        reservation.cancel()
+      })
+      if (reservation.aborted) canceled()
+      else reservation.addEventListener('abort', canceled)
+      const release = reservation.retain()
       const end = (): void => {
         timer.cancel()
-        signal.removeEventListener('abort', canceled)
-        this.#leave(slot)
-        this.#active.inc(-1)
+        reservation.removeEventListener('abort', canceled)
+        leave()
+        release()
       }
-      if (signal.aborted) canceled()
-      else signal.addEventListener('abort', canceled, { once: true })
-      this.#evaluate<T>(request, stop, span).then(
+      this.#evaluate<T>(request, reservation, span).then(
         (response) => {
-          end()
-          if (!gone) resolve(response)
+          if (!reservation.aborted)
+            resolve(request.isStreamed === true && isLarge(response) ? { ...response, hold: reservation.keepForResponse() } : response)
           else if ('data' in response) releasePages(response.data)
+          end()
         },
         (thrown: unknown) => {
           end()
@@ -364,14 +383,20 @@ export class QueryService {
    * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns
    * as coordinators.
    */
-  async #evaluate<T>(request: QueryRequest, signal: Cancellation, span: Span | null): Promise<T> {
+  async #evaluate<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
     const { workers, holders, remote, history } = this.#options
     if (workers.count > 1 || holders !== workers || remote?.isOn === true || history !== undefined)
       return this.#inStages<T>(request, signal, span)
-    return (await workers.request(0, operations.query, request, signal)) as T
+    return this.#withStream(await workers.request(0, operations.query, request, signal), 0, signal) as T
   }
 
-  async #inStages<T>(request: QueryRequest, signal: Cancellation, span: Span | null): Promise<T> {
+  /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
+  #withStream<T extends QueryResponse | VectorResponse | CostResponse>(response: T, worker: number, reservation: Reservation): T {
+    if (!('isLast' in response) || response.isLast) return response
+    return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
+  }
+
+  async #inStages<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
     const { workers, holders, remote, history } = this.#options
     const warnings = new Set<string>()
     const lacks = new Set<string>()
@@ -397,7 +422,7 @@ export class QueryService {
           leaves = { ...leaves, localFromMs, remote: stage.leaves.map((_, i) => [...(leaves.remote?.[i] ?? []), ...past.series[i]!]) }
         }
         const gaps = gapsOf(stage.leaves, request.form === 'vector')
-        const results = await holders.requestAll(operations.runLeaves, leaves, signal, gaps)
+        const results = await signal.handOver(() => holders.requestAll(operations.runLeaves, leaves, signal, gaps))
         if (!gaps.isEmpty) for (const text of gaps.warnings()) lacks.add(text)
         if (lacks.size > 0 && request.partialResponse === false) throw new PromhiveError('UNAVAILABLE', [...lacks].join('; '))
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
@@ -411,7 +436,7 @@ export class QueryService {
         )
       }
       id = null
-      const { answer } = stage
+      const answer = this.#withStream(stage.answer, coordinator, signal)
       if (warnings.size + lacks.size === 0) return answer as T
       if (lacks.size > 0) this.#partial?.inc()
       const annotated = { ...answer, warnings: [...answer.warnings, ...warnings, ...lacks] }
@@ -420,35 +445,21 @@ export class QueryService {
       if (id !== null) await workers.request(coordinator, operations.queryDrop, { id }).catch(() => {})
     }
   }
+}
 
-  /** Waits for a slot among the active queries. */
-  #turnOf(query: string, timeoutMs: number, signal: Cancellation): Promise<number> {
-    const { active, clock } = this.#options
-    return new Promise((resolve, reject) => {
-      const turn = (): void => {
-        done()
-        resolve(active.insert(query)!)
-      }
-      const fail = (thrown: PromhiveError): void => {
-        done()
-        this.#waiting.splice(this.#waiting.indexOf(turn), 1)
-        reject(thrown)
-      }
-      const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
-      const timer = clock.after(timeoutMs, () => fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue')))
-      const done = (): void => {
-        timer.cancel()
-        signal.removeEventListener('abort', canceled)
-      }
-      signal.addEventListener('abort', canceled, { once: true })
-      this.#waiting.push(turn)
-    })
-  }
+/** Whether a response keeps its memory reserved while it is sent. A smaller one fits into the buffer of a socket. */
+function isLarge(response: QueryResponse | VectorResponse | CostResponse): boolean {
+  return 'data' in response && (!response.isLast || response.data.length > 1 || response.data[0]!.length > 64 << 10)
+}
 
-  #leave(slot: number): void {
-    this.#options.active.remove(slot)
-    this.#waiting.shift()?.()
-  }
+/** Console templates use the form of rules, but have a client. */
+function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priority {
+  return form === 'vector' && !(origin !== null && 'httpRequest' in origin) ? priorities.rule : priorities.client
+}
+
+function adviceFor({ stepMs }: QueryRequest): string {
+  const fewer = 'select fewer series, aggregate them (for example with sum by)'
+  return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`
 }
 
 /** Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is. */

@@ -4,7 +4,8 @@
 //   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage-shard/worker/state.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
-import type { SharedPages } from '../../src/base/shared-pages.ts'
+import type { MemoryAccount } from '../../src/base/query-memory/account.ts'
+import { copiedBytes, listBytes } from '../../src/base/query-memory/estimate.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Expr } from '../../src/promql/ast.ts'
 import {
@@ -13,6 +14,7 @@ import {
   sampledLeaves,
   leafSteps,
   leavesSteps,
+  unpackedBytes,
   packLeafResult,
   plan,
   unpackLeafResult,
@@ -30,39 +32,52 @@ import { queryValueSteps } from '../../src/promql/result-json.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
 import { remotePart } from '../remote-read/series-part.ts'
 import { mergedSource, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
-import { WrittenResponse } from '../storage-shard/worker/written-response.ts'
 import type {
   CostResponse,
   LeavesRequest,
+  ProvideRequest,
   QueryRequest,
   QueryResponse,
+  ResponsePiece,
   SampleCounts,
   StageResponse,
   VectorResponse,
 } from './query-protocol.ts'
 import { writeCost, writeStats } from './stats-json.ts'
+import { ResponseWriter } from './response-writer.ts'
+import type { SharedPages } from '../../src/base/shared-pages.ts'
+import type { Labels } from '../../src/model/labels.ts'
 
 /** Limit of warnings, and of infos, in a response. */
 const annotationsMax = 10
 
 type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
+/** A query that this worker evaluates. It may span several requests: one for each stage, and one for each piece of the response. */
 type Coordinated = {
+  /** The slot of its reservation, which no other running query has. */
+  id: number
   request: QueryRequest
   planned: Plan
   evaluation: Evaluation
   budget: Budget
+  memory: MemoryAccount
+  pages: SharedPages
   stage: number
   timing: Timing
+  /** The current request. Cancelling it cancels the work. */
   context: RequestContext
   /** Steps that are left out of the response, because samples are missing. */
   hidden: HiddenSteps
+  writer: ResponseWriter | null
+  /** Whether another request for this query will follow. */
+  continues: boolean
 }
 
-export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryDrop'
+export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
-export function queryRequests({ head, blocks, hinted, pages, setup, shards: own }: WorkerState): Handlers<QueryOperation> {
+export function queryRequests({ head, blocks, hinted, pages, setup, shards: own, queryMemory }: WorkerState): Handlers<QueryOperation> {
+  /** Queries that wait for their next request. */
   const coordinated = new Map<number, Coordinated>()
-  let nextId = 1
   const sourceOf = (
     view: ReadView,
     { shards }: RequestContext,
@@ -75,50 +90,21 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
       ...(fromMs !== undefined && { fromMs }),
     })
   return {
-    *query(request, context) {
-      const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
-      const planned = planOf(request)
-      timing.preparedMs = context.monotonicMs()
+    query(request, context) {
       const view = head.views.open()
-      const budget = budgetOf(request, context, view)
-      const evaluation = new Evaluation(planned, budget)
-      try {
-        if (request.form === 'cost') {
-          const source = sourceOf(view, context)
-          for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
-          return { body: costResponse(request, evaluation, timing, context) }
-        }
-        yield* leavesSteps(planned, evaluation, sourceOf(view, context), budget)
-      } finally {
-        view.close()
-      }
-      const result = yield* evaluation.resultSteps()
-      timing.evaluatedMs = context.monotonicMs()
-      return yield* responseSteps(request, result, timing, budget, context, pages)
+      return closing(view, () => {
+        const query = begin(request, context, view)
+        return serve(query, wholeSteps(query, view))
+      })
     },
-    *queryStart(request, context) {
-      const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
-      const planned = planOf(request)
-      timing.preparedMs = context.monotonicMs()
-      const budget = budgetOf(request, context, null, () => started.context)
-      const started: Coordinated = {
-        request,
-        planned,
-        evaluation: new Evaluation(planned, budget),
-        budget,
-        stage: 0,
-        timing,
-        context,
-        hidden: [],
-      }
-      const id = nextId++
-      coordinated.set(id, started)
-      return yield* nextSteps(id, started, context)
+    queryStart(request, context) {
+      const query = begin(request, context, null)
+      return serve(query, nextSteps(query))
     },
     *runLeaves({ leaves, request, remote, localFromMs }, context) {
       const view = head.views.open()
       try {
-        const budget = budgetOf(request, context, view)
+        const budget = budgetOf(request, context.memory, view, context)
         const { shards } = context
         const isMeant = (shard: number): boolean => own.has(shard) && (shards === null || shards[shard] === 1)
         const local = sourceOf(view, context)
@@ -135,64 +121,128 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own 
         view.close()
       }
     },
-    *queryProvide({ id, results, hidden = [] }, context) {
-      const going = coordinated.get(id)
-      if (going === undefined) throw new Error(`BUG: query ${id} is not known`)
-      going.context = context
-      const isEstimate = going.request.form === 'cost'
-      const leaves = isEstimate ? going.planned.leaves.keys() : going.planned.stages[going.stage]!
-      for (const [i, leaf] of Array.from(leaves).entries()) {
-        going.budget.poll()
-        if (going.budget.takePause()) yield
-        const ofLeaf = results.map((of) => unpackLeafResult(of[i]!))
-        if (isEstimate) going.evaluation.count(leaf, ofLeaf)
-        else going.evaluation.provide(leaf, ofLeaf)
-      }
-      going.stage++
-      going.hidden = [...going.hidden, ...hidden]
-      return yield* nextSteps(id, going, context)
+    queryProvide({ id, results, hidden = [] }, context) {
+      const query = resume(id, context)
+      query.hidden = [...query.hidden, ...hidden]
+      return serve(query, provideSteps(query, results))
+    },
+    queryMore({ id }, context) {
+      const query = resume(id, context)
+      return serve(query, pieceSteps(query))
     },
     queryDrop({ id }) {
+      const query = coordinated.get(id)
       coordinated.delete(id)
+      if (query !== undefined) end(query)
       return { body: null }
     },
   }
 
-  /** Returns the leaves of the next stage, or the response. */
-  function* nextSteps(
-    id: number,
-    { request, planned, evaluation, budget, stage, timing, hidden }: Coordinated,
-    context: RequestContext,
-  ): Steps<WorkerResponse<StageResponse>> {
-    if (request.form === 'cost') {
-      if (stage === 0 && planned.leaves.length > 0) return { body: { kind: 'leaves', id, leaves: sampledLeaves(planned) } }
-      coordinated.delete(id)
-      return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
-    }
-    const leaves = planned.stages[stage]
-    if (leaves !== undefined) {
-      return { body: { kind: 'leaves', id, leaves: leaves.map((leaf): Leaf => evaluation.leaf(leaf)) } }
-    }
+  function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): Coordinated {
+    const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
+    const planned = planOf(request)
+    timing.preparedMs = context.monotonicMs()
+    const id = context.reservation
+    const memory = queryMemory.open(id)
+    const budget = budgetOf(request, memory, view, context, () => query.context)
+    const evaluation = new Evaluation(planned, budget)
+    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, stage: 0, timing, context, hidden: [], writer: null, continues: false } // prettier-ignore
+    return query
+  }
+
+  function resume(id: number, context: RequestContext): Coordinated {
+    const query = coordinated.get(id)
+    if (query === undefined) throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
     coordinated.delete(id)
-    const whole = yield* evaluation.resultSteps()
-    const result = { ...whole, value: withoutSteps(whole.value, hidden) }
-    timing.evaluatedMs = context.monotonicMs()
-    const { body, transfer } = yield* responseSteps(request, result, timing, budget, context, pages)
-    return {
-      body: { kind: 'answer', answer: body },
-      ...(transfer === undefined ? {} : { transfer }),
+    query.context = context
+    query.continues = false
+    return query
+  }
+
+  /** Runs one request of a query. Afterwards the query waits for its next request, or has ended. */
+  function* serve<T>(query: Coordinated, steps: Steps<T>): Steps<T> {
+    try {
+      return yield* steps
+    } finally {
+      if (query.continues) coordinated.set(query.id, query)
+      else end(query)
     }
+  }
+
+  function end({ writer, memory }: Coordinated): void {
+    writer?.drop()
+    memory.close()
+  }
+
+  /** Evaluates a query whose series are all in this worker. */
+  function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<QueryResponse | VectorResponse | CostResponse>> {
+    const { request, planned, evaluation, budget, timing, context } = query
+    const source = sourceOf(view, context)
+    if (request.form === 'cost') {
+      for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
+      return { body: costResponse(request, evaluation, timing, context) }
+    }
+    yield* leavesSteps(planned, evaluation, source, budget)
+    view.close()
+    return yield* responseSteps(query)
+  }
+}
+
+function* provideSteps(query: Coordinated, results: ProvideRequest['results']): Steps<WorkerResponse<StageResponse>> {
+  yield* mergeSteps(query, results)
+  // The request would keep the results alive until it ends, although they have been merged
+  results.length = 0
+  query.evaluation.settleMemory()
+  query.stage++
+  return yield* nextSteps(query)
+}
+
+function* mergeSteps(query: Coordinated, results: ProvideRequest['results']): Steps<void> {
+  const { request, planned, evaluation, budget } = query
+  for (const packed of results.flat()) budget.reserve(unpackedBytes(packed))
+  const isEstimate = request.form === 'cost'
+  const leaves = isEstimate ? planned.leaves.keys() : planned.stages[query.stage]!
+  for (const [i, leaf] of Array.from(leaves).entries()) {
+    budget.poll()
+    if (budget.takePause()) yield
+    const ofLeaf = results.map((of) => unpackLeafResult(of[i]!))
+    if (isEstimate) evaluation.count(leaf, ofLeaf)
+    else evaluation.provide(leaf, ofLeaf)
+  }
+}
+
+/** Returns the leaves of the next stage, or the response. */
+function* nextSteps(query: Coordinated): Steps<WorkerResponse<StageResponse>> {
+  const { id, request, planned, evaluation, stage, timing, context } = query
+  const isEstimate = request.form === 'cost'
+  if (isEstimate && (stage > 0 || planned.leaves.length === 0))
+    return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
+  const leaves = isEstimate ? sampledLeaves(planned) : planned.stages[stage]?.map((leaf): Leaf => evaluation.leaf(leaf))
+  if (leaves !== undefined) {
+    query.continues = true
+    return { body: { kind: 'leaves', id, leaves } }
+  }
+  const response = yield* responseSteps(query)
+  return { ...response, body: { kind: 'answer', answer: response.body } }
+}
+
+function* closing<T>(view: ReadView, steps: () => Steps<T>): Steps<T> {
+  try {
+    return yield* steps()
+  } finally {
+    view.close()
   }
 }
 
 /**
  * @param view the query's view of the data; null if the query reads none.
- * @param asking returns the current request of a query that spans several. Cancelling that request cancels the work.
+ * @param asking returns the current request of a query that spans several.
  */
 function budgetOf(
   { samplesMax, seriesMax, samplesReadMax, timeoutMs }: LeavesRequest['request'],
-  context: RequestContext,
+  memory: MemoryAccount,
   view: ReadView | null,
+  context: RequestContext,
   asking = (): RequestContext => context,
 ): Budget {
   const { monotonicMs } = context
@@ -201,6 +251,7 @@ function budgetOf(
     samplesMax,
     seriesMax,
     samplesReadMax,
+    memory,
     deadlineMs: monotonicMs() + timeoutMs,
     nowMs: monotonicMs,
     isCanceled: () => asking().cancelled(),
@@ -250,14 +301,12 @@ function planOf(request: QueryRequest): Plan {
   })
 }
 
-function* responseSteps(
-  request: QueryRequest,
-  result: QueryResult,
-  timing: Timing,
-  budget: Budget,
-  context: RequestContext,
-  pages: SharedPages,
-): Steps<WorkerResponse<QueryResponse | VectorResponse>> {
+/** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */
+function* responseSteps(query: Coordinated): Steps<WorkerResponse<QueryResponse | VectorResponse>> {
+  const { request, timing, memory, pages, context } = query
+  const whole = yield* query.evaluation.resultSteps()
+  const result = { ...whole, value: withoutSteps(whole.value, query.hidden) }
+  timing.evaluatedMs = context.monotonicMs()
   const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
   const prepareMs = timing.preparedMs - timing.startedMs
   const evalMs = timing.evaluatedMs - timing.preparedMs
@@ -265,6 +314,8 @@ function* responseSteps(
     const { value } = result
     if (value.kind !== 'vector' && value.kind !== 'scalar')
       throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
+    // For the samples as objects, and the copy of the labels that the rule gets
+    if (value.kind === 'vector') memory.reserve(value.vector.length * 100 + copiedBytes(value.vector.labels))
     const samples = vectorSamplesOf(value)
     const histograms = samples.map(({ histogram }) => histogram)
     const body: VectorResponse = {
@@ -281,26 +332,39 @@ function* responseSteps(
   }
   const { value, truncated } = limited(result.value, request.limit)
   const samples = sampleCounts(request, result)
-  const written = new WrittenResponse(pages)
-  let finished = false
-  try {
-    const { out } = written
+  const isStreamed = request.isStreamed === true
+  // A stream lasts as long as its client needs, and cannot be refused halfway
+  const unlimited = { ...request, samplesMax: Infinity, timeoutMs: Infinity }
+  const budget = isStreamed ? budgetOf(unlimited, memory, null, context, () => query.context) : query.budget
+  const sortMs = (): number => context.monotonicMs() - timing.evaluatedMs
+  query.writer = new ResponseWriter(pages, budget, memory, isStreamed, function* (out) {
     yield* queryValueSteps(value, out, budget, request.form === 'columns')
-    const sortMs = context.monotonicMs() - timing.evaluatedMs
-    if (request.stats !== 'none' || request.estimate !== null) {
-      // Removes the closing brace, to append members to the object
-      out.unwriteByte()
-      if (request.stats !== 'none') writeStats(out, result.stats, { queuedMs: request.queuedMs, prepareMs, evalMs, sortMs }, request)
-      if (request.estimate !== null) writeCost(out, request.estimate, result.stats)
-      out.byte(125)
-    }
-    const { data, transfer } = written.finish()
-    finished = true
-    const body: QueryResponse = { data, truncated, warnings, infos, prepareMs, evalMs, sortMs, samples }
-    return { body, transfer }
-  } finally {
-    if (!finished) written.drop()
-  }
+    if (request.stats === 'none' && request.estimate === null) return
+    // Removes the closing brace, to append members to the object
+    out.unwriteByte()
+    const timings = { queuedMs: request.queuedMs, prepareMs, evalMs, sortMs: sortMs() }
+    if (request.stats !== 'none') writeStats(out, result.stats, timings, request)
+    if (request.estimate !== null) writeCost(out, request.estimate, result.stats)
+    out.byte(125)
+  })
+  if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
+  const piece = yield* pieceSteps(query)
+  return { ...piece, body: { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples } }
+}
+
+function* pieceSteps(query: Coordinated): Steps<WorkerResponse<ResponsePiece>> {
+  const piece = yield* query.writer!.nextPiece()
+  query.continues = !piece.body.isLast
+  return piece
+}
+
+/** About how long the labels of a result are as text. Only they can make a response larger than --query.max-samples allows. */
+function labelTextBytes(value: QueryValue): number {
+  const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
+  if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
+  if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
+  const { labels, length } = value.vector
+  return (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
 }
 
 function sampleCounts({ stats: asked, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {

@@ -19,6 +19,8 @@ import { decodeChunk, isChunkEncoding } from '../../src/tsdb/chunks/decode.ts'
 import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../protocols/remote/read-chunks.ts'
 import { decodeReadResponse, encodeReadRequest, type AskedQuery } from '../../protocols/remote/read-client.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
+import { reservationOf } from '../../src/base/query-memory/reservation.ts'
+import { ReservedBody } from '../../src/ports/reserved-body.ts'
 
 export type RemoteReadDependencies = Readonly<{
   http: Http
@@ -36,6 +38,8 @@ export type RemoteSeries = Readonly<{ series: readonly (readonly SeriesColumns[]
 
 /** Limit of the size of a response. */
 const responseBytesMax = 1 << 30
+/** Memory for each byte of a response: a sample takes a few bytes there, and 16 in this thread and in the worker. */
+const responseExpansion = 16
 /** How long the result of `localStartMs` is cached. */
 const localStartKeptMs = 60_000
 
@@ -85,7 +89,7 @@ export class RemoteRead {
     await Promise.all(before.map(({ client }) => client.close()))
   }
 
-  /** Never rejects: errors become warnings. */
+  /** Errors become warnings, unless the query's attempt has ended. */
   async read(wanted: readonly Wanted[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
     const series = wanted.map((): SeriesColumns[] => [])
     const warnings: string[] = []
@@ -97,6 +101,7 @@ export class RemoteRead {
           const results = await this.#request(endpoint, asked, signal, within)
           results.forEach((found, i) => appendAll(series[asked[i]!.index]!, found))
         } catch (thrown) {
+          if (reservationOf(signal)?.aborted === true) throw thrown
           const warning = `remote_read: ${messageOf(thrown)}`
           warnings.push(warning)
           this.#deps.logger.warn({ remote_name: endpoint.name, url: endpoint.url, err: messageOf(thrown) }, 'a remote read has failed')
@@ -149,6 +154,8 @@ export class RemoteRead {
     }
     const startedMs = clock.monotonicMs()
     const inFlight = this.#inFlight.labels(name, url)
+    const reservation = reservationOf(signal)
+    const into = reservation === null ? undefined : new ReservedBody(reservation, responseExpansion)
     inFlight.inc()
     try {
       const response = await client
@@ -162,10 +169,12 @@ export class RemoteRead {
           compression: false,
           signal,
           within,
+          ...(into !== undefined && { into }),
         }) // prettier-ignore
         .catch((thrown: unknown) => {
           throw new PromhiveError('UNAVAILABLE', `error sending request: ${messageOf(thrown)}`, {}, thrown)
         })
+      into?.checkComplete()
       const contentType = response.headers['content-type'] ?? ''
       const isChunked = contentType.startsWith(chunkedContentType)
       const kind = isChunked ? 'chunked' : contentType.startsWith('application/x-protobuf') ? 'sampled' : 'unsupported'

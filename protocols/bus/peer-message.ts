@@ -27,6 +27,8 @@ export type PeerRequest =
       isPatient: boolean
       /** A partial replica may respond, because no in-sync replica does. */
       isPartial?: boolean
+      /** The operation is for a rule, and gets memory before those for clients. */
+      isForRule?: boolean
     }>
   | HintRequest
   /** An admin command for the whole hive, which each node runs on its own data. */
@@ -119,7 +121,10 @@ export type MapsIn<T> =
 const codec = new Packr({ useRecords: false, moreTypes: true })
 
 export function encodePeerMessage(message: unknown): Uint8Array {
-  return codec.pack(message)
+  const bytes = codec.pack(message)
+  // The codec would keep the buffer of its largest message for ever
+  if (bytes.length > 1 << 20) codec.useBuffer(Buffer.allocUnsafeSlow(8192))
+  return bytes
 }
 
 /** Throws DECODE. The contents are trusted, because the sender knows the hive's secret. */
@@ -131,14 +136,16 @@ export function decodePeerMessage(bytes: Uint8Array): unknown {
   }
 }
 
-type Failure = Readonly<{ code: ErrorCode; message: string }>
+/** `isWaitingForMemory`: the request may succeed once other queries on that node have ended. */
+type Failure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean }>
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
-  return encodePeerMessage({ code, message: messageOf(thrown) } satisfies Failure)
+  const isWaitingForMemory = thrown instanceof PromhiveError && thrown.detail['isWaitingForMemory'] === true
+  return encodePeerMessage({ code, message: messageOf(thrown), ...(isWaitingForMemory && { isWaitingForMemory }) } satisfies Failure)
 }
 
 export function decodeFailure(bytes: Uint8Array): PromhiveError {
-  const { code, message } = decodePeerMessage(bytes) as Failure
-  return new PromhiveError(code, message)
+  const { code, message, ...detail } = decodePeerMessage(bytes) as Failure
+  return new PromhiveError(code, message, detail)
 }

@@ -39,6 +39,11 @@ export class JsonBytes {
     return this.at === 0 && this.#parts.length > 0 ? this.#parts : [...this.#parts, this.bytes.subarray(0, this.at)]
   }
 
+  /** Removes the full pages and returns them, so that they can be sent while the rest is written. They still count in `length`. */
+  takeFullParts(): Uint8Array[] {
+    return this.#parts.splice(0)
+  }
+
   /** A copy of everything that was written. */
   copy(): Uint8Array<ArrayBuffer> {
     const out = new Uint8Array(this.length)

@@ -14,7 +14,7 @@ import {
   type PartialAggregate,
 } from './aggregation.ts'
 import type { Annotations } from './annotations.ts'
-import type { Span } from './ast.ts'
+import type { AggregateOp, Span } from './ast.ts'
 import type { Budget } from './budget.ts'
 import {
   dropsName,
@@ -127,4 +127,10 @@ export function aggregateVector(
     )
   }
   return finishPart(accumulator.part(), op, null, span, annotations, budget)
+}
+
+export function isAccumulated(op: AggregateOp): op is AccumulatedOp {
+  return (
+    op === 'sum' || op === 'avg' || op === 'count' || op === 'group' || op === 'min' || op === 'max' || op === 'stddev' || op === 'stdvar'
+  )
 }

@@ -81,6 +81,10 @@ export const incremental = 16
 /** Keeps the sum of up to 2³² finite values finite. */
 const sumScale = 2 ** -32
 
+/** Memory of the labels and key of a group; then of a HistogramCell without its buckets. */
+const groupBytes = 250
+const histogramCellBytes = 1_400
+
 /** Histograms of one group at one step. */
 type HistogramCell = {
   sum: HistogramSum
@@ -136,18 +140,21 @@ export class Accumulator {
     if (groups <= this.#capacity) return
     const capacity = Math.max(groups, this.#capacity * 2, 4)
     const cells = capacity * this.#steps
-    this.#budget.cells(cells)
     const { avg, spread, sums } = {
       avg: this.#op === 'avg',
       spread: this.#op === 'stddev' || this.#op === 'stdvar',
       sums: this.#op === 'sum',
     }
+    const bytesPerCell = 1 + 8 * (avg ? 4 : spread ? 3 : sums ? 2 : 1)
+    this.#budget.cells(cells, bytesPerCell)
+    this.#budget.reserve((capacity - this.#capacity) * groupBytes)
     this.#state = grow(this.#state, cells)
     this.#sum = growNumbers(this.#sum, this.#op === 'count' ? 0 : cells)
     this.#rest = growNumbers(this.#rest, avg || sums ? cells : 0)
     this.#count = growNumbers(this.#count, avg || spread || this.#op === 'count' ? cells : 0)
     this.#mean = growNumbers(this.#mean, avg || spread ? cells : 0)
     this.#drop = grow(this.#drop, capacity)
+    this.#budget.release(this.#capacity * this.#steps * bytesPerCell)
     this.#capacity = capacity
   }
 
@@ -331,6 +338,7 @@ export class Accumulator {
     if (state[cell] === 0) {
       state[cell] = seen | hasHistogram
       if (this.#op === 'avg') this.#count[cell] = 1
+      this.#budget.reserve(histogramCellBytes + 16 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length))
       this.#histograms.set(cell, { sum: startSum(histogram), mean: null, ...resetsOf(histogram), name: metricName(labels) })
       return
     }
@@ -368,7 +376,11 @@ export class Accumulator {
   part(): PartialAggregate {
     const groups = this.#grouping.labels.length
     const cells = groups * this.#steps
-    const fit = (from: Float64Array<ArrayBuffer>): Float64Array<ArrayBuffer> => (from.length > cells ? from.slice(0, cells) : from)
+    const fit = (from: Float64Array<ArrayBuffer>): Float64Array<ArrayBuffer> => {
+      if (from.length <= cells) return from
+      this.#budget.reserve(cells * 8)
+      return from.slice(0, cells)
+    }
     return {
       steps: this.#steps,
       labels: this.#grouping.labels,

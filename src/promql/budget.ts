@@ -1,5 +1,6 @@
 // Limits the samples, the memory and the time of a query, and notices when it is cancelled.
 import { PromhiveError } from '../base/errors.ts'
+import type { MemoryAccount } from '../base/query-memory/account.ts'
 
 export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */
@@ -7,6 +8,8 @@ export type BudgetOptions = Readonly<{
   /** Limits of the feature query-cost: series, then samples, that all selectors of the query may read; 0 or undefined = no limit. */
   seriesMax?: number
   samplesReadMax?: number
+  /** Where the query reserves its memory; undefined: it is not limited. */
+  memory?: MemoryAccount
   /** The query ends with a timeout at this time. Needs `nowMs`. */
   deadlineMs?: number
   nowMs?: () => number
@@ -27,6 +30,7 @@ const workBetweenPolls = 1 << 17
  */
 const responseBytesPerSample = 40
 const responseBytesMin = 16 << 20
+const settledBytesMin = 256 << 10
 
 /**
  * Counts the samples and the work of one query in one thread.
@@ -62,8 +66,27 @@ export class Budget {
   get cellsMax(): number {
     return Math.max(this.#options.samplesMax * 4, 1 << 20)
   }
-  cells(count: number): void {
+  /** To be called before columns with this many cells are allocated. */
+  cells(count: number, bytesPerCell = 1): void {
     if (count > this.cellsMax) throw tooManySamples()
+    this.reserve(count * bytesPerCell)
+  }
+  /** To be called before memory is allocated that grows with the data. Throws if the query has to wait for it, or cannot get it. */
+  reserve(bytes: number): void {
+    this.#options.memory?.reserve(bytes)
+  }
+  /** Like `reserve`, for an estimate of what the following calls of `reserve` add up to. */
+  expect(bytes: number): void {
+    this.#options.memory?.expect(bytes)
+  }
+  /** To be called when nothing refers to reserved memory any more. */
+  release(bytes: number): void {
+    this.#options.memory?.release(bytes)
+  }
+  /** Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring. */
+  settle(measure: () => number): void {
+    const { memory } = this.#options
+    if (memory !== undefined && memory.usedBytes >= settledBytesMin) memory.settle(measure())
   }
   /** Checks the size of an answer, which must not be larger than --query.max-samples long numbers. */
   answerBytes(count: number): void {
@@ -95,6 +118,10 @@ export class Budget {
     if (deadlineMs !== undefined && nowMs !== undefined && nowMs() >= deadlineMs)
       throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation')
     if (pause !== undefined && pause()) this.#pauses = true
+  }
+  /** Makes the next `takePause` return true. */
+  pauseSoon(): void {
+    this.#pauses = true
   }
   /** Returns true once for each time slice that has ended: the work should pause here. */
   takePause(): boolean {

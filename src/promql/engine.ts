@@ -15,6 +15,7 @@
 //   - A leaf's result depends only on the leaf and the source. Merging the results of several sources gives the result of one source with
 //     all their series, except for the last bits of floating-point sums.
 //   - Floats are computed in Prometheus' order of operations. Texts of errors and annotations are those of Prometheus.
+//   - Memory that grows with the data is reserved with the budget before it is allocated.
 //   - Every loop that grows with the data reports to the budget. So cancelling takes milliseconds, and long work pauses for other work.
 import type { SeriesSource } from '../model/samples.ts'
 import type { Budget } from './budget.ts'
@@ -30,7 +31,7 @@ export { Evaluation, type QueryCost } from './evaluate.ts'
 export { sampledLeaves } from './cost.ts'
 export { withoutSteps, type HiddenSteps } from './hidden-steps.ts'
 export { leafSteps, runLeaf, type Leaf, type LeafResult } from './leaf/leaf.ts'
-export { columnBuffers, packLeafResult, unpackLeafResult, type PackedLeafResult } from './leaf/pack.ts'
+export { columnBuffers, packLeafResult, unpackedBytes, unpackLeafResult, type PackedLeafResult } from './leaf/pack.ts'
 export { finished, type Steps } from './steps.ts'
 export { plan, type PlanOptions } from './plan/plan.ts'
 export type { Plan } from './plan/node.ts'
@@ -46,5 +47,8 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
 /** Runs all leaves over one source, with pauses. Afterwards the evaluation can compute the result. */
 export function* leavesSteps(plan: Plan, evaluation: Evaluation, source: SeriesSource, budget: Budget): Steps<void> {
   for (const stage of plan.stages)
-    for (const index of stage) evaluation.provide(index, [yield* leafSteps(evaluation.leaf(index), source, budget, true)])
+    for (const index of stage) {
+      evaluation.provide(index, [yield* leafSteps(evaluation.leaf(index), source, budget, true)])
+      evaluation.settleMemory()
+    }
 }

@@ -2,14 +2,12 @@
 // aggregations that cannot be divided.
 // Each node is evaluated once for all its steps, and its value is dropped after its last use.
 import { multiply } from '../model/histogram-arithmetic.ts'
-import { orderOf } from '../model/label-order.ts'
 import { compareLabels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
 import { nativeVariance } from './functions/quantile.ts'
-import { aggregateVector, finishPart } from './aggregate-result.ts'
+import { aggregateVector, finishPart, isAccumulated } from './aggregate-result.ts'
 import type { AccumulatedOp } from './aggregation.ts'
 import { Annotations } from './annotations.ts'
-import type { AggregateOp } from './ast.ts'
 import { executionError, type Budget } from './budget.ts'
 import { histogramFraction, histogramQuantile, histogramQuantiles } from './functions/histogram.ts'
 import { addInfo } from './functions/info.ts'
@@ -39,7 +37,7 @@ import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
 import { finished, type Steps } from './steps.ts'
 import { columnsOfRow, mergeSubqueryRead } from './subquery.ts'
-import { rowSeries, type QueryResult, type QueryValue } from './result.ts'
+import { rowSeries, sortedRows, type QueryResult, type QueryValue } from './result.ts'
 import {
   dropsName,
   duplicateText,
@@ -56,6 +54,7 @@ import {
   withoutMetadata,
   type Vector,
 } from './vector.ts'
+import { LiveMemory, rawSeriesBytes } from './memory.ts'
 
 type Value =
   | Readonly<{ kind: 'scalar'; values: Float64Array }>
@@ -114,6 +113,19 @@ export class Evaluation {
     this.#leafResults.set(index, merged)
   }
 
+  /** Corrects the query's reservation to the values that are still needed. */
+  settleMemory(): void {
+    this.#budget.settle(() => {
+      const live = new LiveMemory()
+      for (const result of this.#leafResults.values()) live.addLeaf(result)
+      for (const { value } of this.#evaluated.values()) {
+        if (value.kind === 'vector') live.addVector(value.vector)
+        else if (value.kind === 'raw') live.addRaw(value.series)
+      }
+      return live.bytes
+    })
+  }
+
   /** Counts what a leaf has read, without keeping its results. */
   count(index: number, results: readonly LeafResult[]): void {
     const { selectors } = this.#plan.leaves[index]!.leaf
@@ -137,7 +149,11 @@ export class Evaluation {
   /** Like `result`, but with pauses between nodes. */
   *resultSteps(): Steps<QueryResult> {
     yield* this.#childrenFirst(this.#plan.root)
-    return this.#result()
+    const result = this.#result()
+    // The result may be sent for a long time, and needs only its own value
+    this.#leafResults.clear()
+    this.settleMemory()
+    return result
   }
 
   /**
@@ -153,6 +169,7 @@ export class Evaluation {
         this.#budget.give(evaluated.samples)
         evaluated.samples = 0
       }
+      this.settleMemory()
       if (this.#budget.takePause()) yield
     }
   }
@@ -355,6 +372,7 @@ export class Evaluation {
     for (let i = 0; i < vector.length; i++) {
       this.#budget.tick(vector.steps)
       series.push(rowSeries(vector, i, node.of.grid))
+      this.#budget.reserve(rawSeriesBytes(series[i]!))
     }
     return { kind: 'raw', series }
   }
@@ -364,6 +382,7 @@ export class Evaluation {
     if (value.kind === 'scalar') return { kind: 'scalar', values: value.values.map((x) => -x) }
     if (value.kind !== 'vector') throw new Error(`BUG: cannot negate a ${value.kind}`)
     const input = value.vector
+    this.#budget.reserve(input.values.byteLength)
     const { delayedNameRemoval } = this.#plan.features
     const histograms =
       input.histograms === null
@@ -576,16 +595,4 @@ function sum(of: Float64Array): number {
 function timeOf(node: Node): (step: number) => number {
   const { startMs, stepMs } = node.grid
   return (step) => startMs + step * stepMs
-}
-
-function isAccumulated(op: AggregateOp): op is AccumulatedOp {
-  return (
-    op === 'sum' || op === 'avg' || op === 'count' || op === 'group' || op === 'min' || op === 'max' || op === 'stddev' || op === 'stdvar'
-  )
-}
-
-/** Row numbers, sorted by labels. */
-function sortedRows(vector: Vector, budget: Budget): Int32Array {
-  budget.tick(vector.length * 32)
-  return orderOf(vector.labels.slice(0, vector.length))
 }

@@ -21,6 +21,7 @@ import {
   type HistogramRow,
   type Vector,
 } from './vector.ts'
+import { labelSetBytes } from '../base/query-memory/estimate.ts'
 
 export type BinaryContext = Readonly<{
   op: BinaryOp
@@ -93,6 +94,7 @@ class ResultRows {
     const key = labelsKey(labels)
     const known = this.#rows.get(key)
     if (known !== undefined && (this.#strict || vector.steps > 1)) return known
+    this.#budget.reserve(labelSetBytes(labels) + key.length)
     const base = nextRow(vector, this.#budget)
     vector.presence.fill(absent, base, base + vector.steps)
     const row = vector.length
@@ -127,9 +129,7 @@ class ResultRows {
       }
     }
     if (full.length === vector.length) return vector
-    const out = emptyVector(steps)
-    out.values = new Float64Array(full.length * steps)
-    out.presence = new Uint8Array(full.length * steps)
+    const out = startVector(steps, full.length, this.#budget)
     for (const row of full) {
       const base = out.length * steps
       out.values.set(vector.values.subarray(row * steps, (row + 1) * steps), base)

@@ -124,6 +124,7 @@ export function keepExtremes(
 ): Vector {
   const { steps, values, presence } = input
   const groups = groupRows(input, grouping, without)
+  budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
   const order: number[] = []
   const heap = new RowHeap(values, op === 'topk' ? 1 : -1)
@@ -192,6 +193,7 @@ function masked(input: Vector, kept: Uint8Array, order: readonly number[] | null
 /** limitk: the first k series of each group that have a sample at the step. */
 export function keepFirst(input: Vector, { grouping, without }: RankedAggregation, ks: Float64Array, budget: Budget): Vector {
   const { steps, presence } = input
+  budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
   const found = new Int32Array(steps)
   for (const rows of groupRows(input, grouping, without).rows) {
@@ -212,6 +214,7 @@ export function keepFirst(input: Vector, { grouping, without }: RankedAggregatio
 export function keepRatio(input: Vector, ratios: Float64Array, budget: Budget): Vector {
   settleNames(input)
   const { steps } = input
+  budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
   for (let row = 0; row < input.length; row++) {
     budget.tick(256)

@@ -5,6 +5,8 @@ import type { Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Grid, RawSeries } from './leaf/leaf.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
+import { orderOf } from '../model/label-order.ts'
+import type { Budget } from './budget.ts'
 
 export type QueryValue =
   | Readonly<{ kind: 'scalar'; timeMs: number; value: number }>
@@ -89,4 +91,10 @@ export function rowSeries(vector: Vector, row: number, grid: Grid): RawSeries {
     }
   }
   return out
+}
+
+/** Row numbers, sorted by labels. */
+export function sortedRows(vector: Vector, budget: Budget): Int32Array {
+  budget.tick(vector.length * 32)
+  return orderOf(vector.labels.slice(0, vector.length))
 }

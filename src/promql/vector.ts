@@ -17,6 +17,9 @@ export const absent = 0
 export const floatSample = 1
 export const histogramSample = 2
 
+/** Memory of a value and its presence. */
+export const cellBytes = 9
+
 export type HistogramRow = (Histogram | undefined)[]
 
 export type Vector = {
@@ -61,19 +64,21 @@ export function startVector(steps: number, rows: number, budget: Budget): Vector
 
 function reserveRows(vector: Vector, rows: number, budget: Budget): void {
   const cells = rows * vector.steps
-  budget.cells(cells)
+  const before = vector.values.length
+  budget.cells(cells, cellBytes)
   const values = new Float64Array(cells)
   const presence = new Uint8Array(cells)
   values.set(vector.values.subarray(0, vector.length * vector.steps))
   presence.set(vector.presence.subarray(0, vector.length * vector.steps))
   vector.values = values
   vector.presence = presence
+  if (before > 0) budget.release(before * cellBytes)
 }
 
-/** Makes room for one more row, and returns its start. `pushRow` then adds the row. */
-export function nextRow(vector: Vector, budget: Budget): number {
+/** Makes room for one more row, and returns its start. `pushRow` then adds the row. @param rowsMax the most rows that it can get. */
+export function nextRow(vector: Vector, budget: Budget, rowsMax = Infinity): number {
   const base = vector.length * vector.steps
-  if (base + vector.steps > vector.values.length) reserveRows(vector, Math.max(4, vector.length * 2), budget)
+  if (base + vector.steps > vector.values.length) reserveRows(vector, Math.min(rowsMax, Math.max(4, vector.length * 2)), budget)
   return base
 }
 

@@ -13,6 +13,10 @@ import { startApi } from '../../src/api/prometheus/prometheus-api.ts'
 import { labelsFromObject } from '../../src/model/labels.ts'
 import type { Matcher, MatchKind } from '../../src/model/matcher.ts'
 import { RecordingAppender } from './remote-write.ts'
+import { MemoryQueue } from '../../actors/query/memory-queue.ts'
+import { ThreadMemory } from '../../src/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup, priorities } from '../../src/base/query-memory/pool.ts'
+import { nodeClock } from '../../src/ports/node/clock.ts'
 
 export const fakeNowMs = 1_767_361_020_500
 
@@ -139,7 +143,9 @@ export class FakeBackend implements ApiBackend {
         warnings: [],
       }),
   }
+  readonly memory = new MemoryQueue(new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes: 1 << 30, headBytes: 0 }, 1))), nodeClock())
   readonly series: ApiBackend['series'] = {
+    reserving: (signal, advice, work) => this.memory.run({ priority: priorities.client, signal, advice, timeoutMs: 60_000 }, work),
     labelNames: (query) => this.#ask('labelNames', query, { values: this.names, warnings: [] }),
     labelValues: (name, query) => this.#ask('labelValues', { name, ...query }, { values: this.values, warnings: ['a shard is missing'] }),
     listed: (query) => {

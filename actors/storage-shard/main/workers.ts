@@ -16,6 +16,11 @@ import type { ReplicaPosition, OtherReplicas } from './other-replicas.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
 import type { FromWorker, WorkerSetup, ToWorker } from '../shared/worker-protocol.ts'
+import { memoryBudget } from '../../../src/base/memory-budget.ts'
+import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
+import { reservationOf } from '../../../src/base/query-memory/reservation.ts'
+import { MemoryQueue } from '../../query/memory-queue.ts'
 
 /** Progress at startup: the number of records to replay, and how many of them are applied. */
 export type ReplayProgress = { total: number; done: number }
@@ -33,7 +38,9 @@ export type WorkersOptions = Readonly<{
   logDirectory: string
   random: Pick<Rng, 'next'>
   logger: Logger
-  setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps'>
+  setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
+  /** Runs a full garbage collection in the main thread. */
+  collectGarbage?: (() => void) | undefined
   workers: number
   /** The shards to open at startup. Default: all. */
   held?: readonly number[]
@@ -108,6 +115,8 @@ export class StorageWorkers {
   /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
   publisher = 0
   readonly replay: ReplayProgress
+  /** The memory that all queries share, in the workers and in the main thread. */
+  readonly queryMemory: MemoryQueue
   /** The number of times a crashed worker was restarted. */
   restarts = 0
   /** Records that shards have skipped, because the log was damaged. */
@@ -119,6 +128,8 @@ export class StorageWorkers {
     this.#options = options
     this.replay = options.replay
     const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
+    const pool = new MemoryPool(newPoolSetup(setup.memory ?? memoryBudget(Infinity), workers))
+    this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock)
     this.#stamps = new SharedArrayBuffer(workers * 4)
     this.#labelStamps = new Int32Array(this.#stamps)
     this.#running = Array.from({ length: workers }, (_, index) => {
@@ -156,7 +167,14 @@ export class StorageWorkers {
     const opened = Array.from(running.shards.values(), (held) => new Promise<void>((resolve) => (held.onOpened = resolve)))
     const worker = await compute.start(
       entry,
-      { ...setup, worker: running.index, shards, cancelFlags: this.#requests.flags, labelStamps: this.#stamps } satisfies WorkerSetup,
+      {
+        ...setup,
+        worker: running.index,
+        shards,
+        cancelFlags: this.#requests.flags,
+        labelStamps: this.#stamps,
+        queryPool: this.queryMemory.pool.setup,
+      } satisfies WorkerSetup,
       (why) => this.#exited(running, why),
     )
     if (this.#stopping) return worker.end()
@@ -482,7 +500,16 @@ export class StorageWorkers {
     if (running.worker === null) return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
     // the request may need samples or series from records that are still deferred
     if (shards !== null) this.hurry(shards)
-    return this.#requests.add(worker, signal, (id, slot) => this.#send(running, { kind: 'request', id, slot, op, body, shards }, transfer))
+    const reservation = reservationOf(signal)
+    const response = this.#requests.add<A>(worker, signal, (id, slot) =>
+      this.#send(running, { kind: 'request', id, slot, reservation: reservation?.slot ?? 0, op, body, shards }, transfer),
+    )
+    if (reservation !== null) {
+      // the worker charges the reservation until it responds, even if the query has failed elsewhere
+      const release = reservation.retain()
+      response.then(release, release)
+    }
+    return response
   }
 
   /** Sends a request to the worker that owns a shard. */

@@ -18,6 +18,7 @@ import type {
   CostResponse,
   ProvideRequest,
   QueryResponse,
+  ResponsePiece,
   StageResponse,
   VectorResponse,
 } from '../../query/query-protocol.ts'
@@ -90,6 +91,8 @@ export const operations = {
   queryStart: operation<QueryRequest, StageResponse>('queryStart'),
   runLeaves: operation<LeavesRequest, readonly PackedLeafResult[]>('runLeaves'),
   queryProvide: operation<ProvideRequest, StageResponse>('queryProvide'),
+  /** Writes the next piece of a streamed response. `id` is the slot of the query's reservation. */
+  queryMore: operation<Readonly<{ id: number }>, ResponsePiece>('queryMore'),
   queryDrop: operation<Readonly<{ id: number }>, null>('queryDrop'),
   labelNames: operation<SelectRequest, readonly string[]>('labelNames'),
   labelValues: operation<SelectRequest & Readonly<{ name: string }>, readonly string[]>('labelValues'),

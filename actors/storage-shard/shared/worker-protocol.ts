@@ -6,6 +6,7 @@ import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { MemoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { HeadMemory } from '../../../src/tsdb/head/head.ts'
+import type { PoolSetup } from '../../../src/base/query-memory/pool.ts'
 
 export type WorkerSetup = Readonly<{
   worker: number
@@ -42,6 +43,8 @@ export type WorkerSetup = Readonly<{
    * or blocks cover other times.
    */
   labelStamps: SharedArrayBuffer
+  /** The memory that queries share; default: no limit. */
+  queryPool?: PoolSetup
   blocks: BlockOptions
 }>
 
@@ -89,8 +92,16 @@ export type ToWorker =
   | Readonly<{ kind: 'replaced'; shard: number; first: number }>
   /** The replay is over: all records that the log had at startup have been sent. */
   | Readonly<{ kind: 'caughtUp'; shard: number }>
-  /** `shards` limits the request to the series of these shards; null means all. */
-  | Readonly<{ kind: 'request'; id: number; slot: number; op: string; body: unknown; shards: readonly number[] | null }>
+  /** `shards` limits the request to the series of these shards; null means all. `reservation` is a slot of the query pool, or 0. */
+  | Readonly<{
+      kind: 'request'
+      id: number
+      slot: number
+      reservation: number
+      op: string
+      body: unknown
+      shards: readonly number[] | null
+    }>
   /** Opens one more shard from its directory. */
   | Readonly<{ kind: 'adopt'; shard: number }>
   /** Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and can reuse them. */

@@ -5,7 +5,6 @@ import { cacheBytes, memoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
-import type { Labels } from '../../../src/model/labels.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import { blockNames, deleteBlock } from '../../../src/tsdb/block/directory.ts'
@@ -23,6 +22,7 @@ import { ForeignBlocks, partsOfShards, type BlockPart } from './foreign-blocks.t
 import type { WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
+import type { SeriesSet } from '../../../src/model/samples.ts'
 
 const pageCacheBytes = 64 << 20
 const damagedPrefix = 'damaged-'
@@ -206,10 +206,10 @@ export class WorkerBlocks {
     return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelValues(name, matchers))
   }
 
-  series(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Labels[] {
-    return this.#collect(startMs, endMs, selectors, (block, matchers) => {
-      const set = block.selectCompiled(matchers, startMs, endMs)
-      return Array.from({ length: set.length }, (_, i) => set.labels(i))
+  selectEach(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
+    this.#collect(startMs, endMs, selectors, (block, matchers) => {
+      use(block.selectCompiled(matchers, startMs, endMs))
+      return []
     })
   }
 

@@ -8,6 +8,7 @@ import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
 import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
 import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
+import { copiedBytes } from '../../../src/base/query-memory/estimate.ts'
 
 export function* chunksOf(
   { head, blocks, hinted }: WorkerState,
@@ -31,7 +32,10 @@ export function* chunksOf(
       const chunks = encodeChunks(columns)
       for (const chunk of chunks) bytes += chunk.bytes.length
       if (bytesMax > 0 && bytes > bytesMax) throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
-      out.push({ labels: set.labels(i), chunks })
+      const series = { labels: set.labels(i), chunks }
+      // twice, because the main thread gets a copy
+      context.memory.reserve(2 * copiedBytes(series))
+      out.push(series)
       if ((i & 31) === 0 && context.pause(() => view.freeze())) yield
     }
     return { body: out.sort((a, b) => compareLabels(a.labels, b.labels)) }

@@ -7,6 +7,7 @@ import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protoco
 import { closeWorker } from '../shared/operations.ts'
 import type { workerRequests } from './requests.ts'
 import { WorkerTasks } from './tasks.ts'
+import type { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 
@@ -18,6 +19,7 @@ export type RequestDispatcherDependencies = Readonly<{
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
   /** Files of blocks that requests have found damaged. */
   damagedFiles: Set<string>
+  memory: ThreadMemory
   /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
   takeMessages: () => void
   /** Closes the worker synchronously. */
@@ -60,20 +62,32 @@ export class RequestDispatcher {
 
   /** Starts a request. The response is sent synchronously unless the handler pauses or returns a promise. */
   #begin(request: WorkerRequest): void {
-    const { send, close } = this.#deps
+    const { send, close, memory } = this.#deps
     if (request.op === closeWorker.name) {
       close()
       send({ kind: 'answer', id: request.id, body: null })
       return
     }
     const context = this.#context(request)
-    const done = ({ body, transfer }: WorkerResponse): void => send({ kind: 'answer', id: request.id, body }, transfer)
-    const failed = (thrown: unknown): void => this.#fail(request, thrown)
+    const end = (): void => {
+      context.memory.close()
+      // before the response, because the main thread then gives the request's memory to other queries
+      memory.limitGarbage()
+    }
+    const done = ({ body, transfer }: WorkerResponse): void => {
+      end()
+      send({ kind: 'answer', id: request.id, body }, transfer)
+    }
+    const failed = (thrown: unknown): void => {
+      end()
+      this.#fail(request, thrown)
+    }
+    const isUrgent = memory.pool.isOfRule(request.reservation)
     try {
       const handler = this.#handlers[request.op]
       if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
       const given = handler(request.body, context)
-      if ('next' in given) this.tasks.run<WorkerResponse>(given, context.cancelled, done, failed)
+      if ('next' in given) this.tasks.run<WorkerResponse>(given, context.cancelled, done, failed, isUrgent)
       else if (given instanceof Promise) given.then(done).catch(failed)
       else done(given)
     } catch (thrown) {
@@ -81,12 +95,14 @@ export class RequestDispatcher {
     }
   }
 
-  #context({ shards, slot }: WorkerRequest): RequestContext {
-    const { setup, ports, takeMessages } = this.#deps
+  #context({ shards, slot, reservation }: WorkerRequest): RequestContext {
+    const { setup, ports, takeMessages, memory } = this.#deps
     const { tasks } = this
     const flags = this.#cancelFlags
     return {
       shards: shards === null ? null : shardMask(shards, setup.shardsTotal),
+      reservation,
+      memory: memory.open(reservation),
       cancelled: () => Atomics.load(flags, slot) !== 0,
       monotonicMs: () => ports.clock.monotonicMs(),
       pause(freeze) {

@@ -9,10 +9,9 @@ import { compileMatchers, type CompiledMatcher } from '../../../src/model/matchi
 import { SampleColumns, type SeriesSource } from '../../../src/model/samples.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
 import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
-import { appendAll } from '../../../src/base/append-all.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { cardinality } from '../../../src/tsdb/head/cardinality.ts'
-import { labelNames, labelValues, seriesLabels, writeSeriesJson } from '../../../src/tsdb/head/metadata.ts'
+import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../../src/tsdb/head/metadata.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { selectSeries } from '../../../src/tsdb/head/select.ts'
 import { endedSeries, openChunks, staleSeries } from '../../../src/tsdb/head/series-counts.ts'
@@ -37,12 +36,19 @@ import type {
 } from '../shared/operations.ts'
 import type { LastSamples } from '../../../src/rules/querying.ts'
 import { queryRequests, type QueryOperation } from '../../query/worker-query.ts'
+import type { MemoryAccount } from '../../../src/base/query-memory/account.ts'
+import { copiedBytes, labelSetBytes } from '../../../src/base/query-memory/estimate.ts'
+import { sharedPageBytes } from '../../../src/base/shared-pages.ts'
+import { SeriesList } from './series-list.ts'
 
 export function workerRequests(state: WorkerState): Handlers {
   return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state) }
 }
 
 type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
+
+/** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
+const labelValueBytes = 150
 
 function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const { head, blocks, hinted, pages } = state
@@ -57,37 +63,41 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     for (const name of blocks.labelNames(compiled(request), request.startMs, request.endMs)) found.add(name)
     return [...found].sort(compareText)
   }
-  const values = (request: SelectRequest & { name: string }): string[] => {
+  const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): string[] => {
     const found = labelValues(head, request.name, compiled(request), request.startMs, request.endMs)
     for (const one of hinted.heads()) {
       for (const value of labelValues(one, request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
     }
     for (const value of blocks.labelValues(request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
+    memory.reserve(found.size * labelValueBytes)
     return [...found].sort(compareText)
   }
-  const series = (request: SelectRequest): Labels[] => {
-    let found = seriesLabels(head, compiled(request), request.startMs, request.endMs)
-    const elsewhere = hinted.heads().flatMap((one) => seriesLabels(one, compiled(request), request.startMs, request.endMs))
-    appendAll(elsewhere, blocks.series(compiled(request), request.startMs, request.endMs))
-    if (elsewhere.length > 0) found = [...new Map([...found, ...elsewhere].map((labels) => [labelsKey(labels), labels])).values()]
-    return found.sort(compareLabels)
+  const series = (request: SelectRequest, memory: MemoryAccount): Labels[] => {
+    const { startMs, endMs } = request
+    const list = new SeriesList(memory, request.limit)
+    for (const one of [head, ...hinted.heads()]) {
+      const found = seriesInRange(one, compiled(request), startMs, endMs)
+      list.add({ length: found.length, labels: (i) => one.labels(found[i]!) })
+    }
+    blocks.selectEach(compiled(request), startMs, endMs, (set) => list.add(set))
+    return list.sorted()
   }
   return {
     // the caller removes duplicates from the responses of several nodes, so these need not be limited to some shards
     labelNames: (request) => ({ body: cut(names(request), request.limit) }),
-    labelValues: (request) => ({ body: cut(values(request), request.limit) }),
-    series: (request) => ({ body: packLabels(cut(series(request), request.limit)) }),
-    listed: (request) => {
+    labelValues: (request, { memory }) => ({ body: cut(values(request, memory), request.limit) }),
+    series: (request, { memory }) => ({ body: packLabels(cut(series(request, memory), request.limit)) }),
+    listed: (request, { memory }) => {
       const { kind, limit } = request
-      const written = new WrittenResponse(pages)
+      const written = new WrittenResponse(pages, () => memory.reserve(sharedPageBytes))
       const { out } = written
       let truncated: boolean
       try {
         if (kind !== 'series') {
-          const list = kind === 'labelNames' ? names(request) : values(request)
+          const list = kind === 'labelNames' ? names(request) : values(request, memory)
           truncated = limit > 0 && list.length > limit
           out.strings(truncated ? list.slice(0, limit) : list)
-        } else if (blocks.overlap(request.startMs, request.endMs)) truncated = writeLabelSets(series(request), limit, out)
+        } else if (blocks.overlap(request.startMs, request.endMs)) truncated = writeLabelSets(series(request, memory), limit, out)
         else truncated = writeSeriesJson(head, compiled(request), request, out)
       } catch (thrown) {
         written.drop()
@@ -97,7 +107,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       const holds = kind === 'series' || request.matchers.length > 0 ? null : holdsFor(state, request)
       return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
     },
-    latest: (request, context) => ({ body: latest(source(context), request) }),
+    latest: (request, context) => ({ body: latest(source(context), request, context.memory) }),
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
     samples: (request, context) => ({ body: samples(source(context), request, context) }),
     chunks: (request, context) => chunksOf(state, request, context),
@@ -130,7 +140,7 @@ function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: Sele
 }
 
 /** The newest sample of every series in the range, unless the series has ended. */
-function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectRequest): LatestResponse {
+function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectRequest, memory: MemoryAccount): LatestResponse {
   const labels: Labels[] = []
   const times: number[] = []
   const values: number[] = []
@@ -148,6 +158,7 @@ function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectReques
       if (seen.has(key)) continue
       const histogram = columns.histograms?.[last] ?? null
       if (histogram !== null && isStale(histogram.sum)) continue
+      memory.reserve(labelSetBytes(own) + key.length + copiedBytes(own) + 2 * copiedBytes(histogram))
       seen.add(key)
       labels.push(own)
       times.push(columns.times[last]!)
@@ -193,8 +204,11 @@ function samples(source: SeriesSource, { matchers, startMs, endMs, samplesMax }:
     if (columns.length === 0) continue
     total += columns.length
     if (total > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
+    const labels = set.labels(i)
+    // twice, because the main thread gets a copy
+    context.memory.reserve(2 * (copiedBytes(labels) + 400 + columns.length * 16 + copiedBytes(columns.histograms)))
     out.push({
-      labels: set.labels(i),
+      labels,
       times: columns.times.slice(0, columns.length),
       values: new Float64Array(columns.bits.slice(0, columns.length * 2).buffer),
       histograms: columns.histograms,
@@ -265,6 +279,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     maintain: () => {
       state.pages.trim()
       state.head.trim()
+      state.queryMemory.trim()
       blocks.reload()
       for (const shard of shards.keys()) deletions.retry(shard)
       compaction.start()

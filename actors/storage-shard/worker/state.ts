@@ -16,9 +16,16 @@ import type { BlockDeletions } from './block-deletions.ts'
 import type { HeadCuts } from './head-cuts.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
+import type { MemoryAccount, ThreadMemory } from '../../../src/base/query-memory/account.ts'
 
 /** `nextTurn` runs a function after the pending messages have been handled. Default: a timer without delay. */
-export type WorkerPorts = Readonly<{ disk: Disk; clock: Clock; random: Random; nextTurn?: (task: () => void) => void }>
+export type WorkerPorts = Readonly<{
+  disk: Disk
+  clock: Clock
+  random: Random
+  nextTurn?: (task: () => void) => void
+  collectGarbage?: () => void
+}>
 
 /** Everything that a request handler may use. */
 export type WorkerState = Readonly<{
@@ -35,6 +42,7 @@ export type WorkerState = Readonly<{
   log: Logger
   /** Where JSON responses are written. */
   pages: SharedPages
+  queryMemory: ThreadMemory
   /** Files of blocks that requests have found damaged. */
   damagedFiles: Set<string>
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
@@ -46,6 +54,10 @@ export type WorkerState = Readonly<{
 export type RequestContext = Readonly<{
   /** 1 for each shard whose series are read; null means all. In a hive, each shard is read from only one of its replicas. */
   shards: Uint8Array | null
+  /** The slot of the query's reservation, or 0. */
+  reservation: number
+  /** Where the request reserves memory, also for the copy of its response in the main thread. */
+  memory: MemoryAccount
   /** True once the caller has cancelled the request. */
   cancelled: () => boolean
   monotonicMs: () => number

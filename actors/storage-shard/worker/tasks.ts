@@ -28,6 +28,8 @@ interface Task {
   readonly cancelled: () => boolean
   readonly done: (value: unknown) => void
   readonly failed: (thrown: unknown) => void
+  /** Never moves to the levels where a task waits for all older ones. */
+  readonly isUrgent: boolean
   workedMs: number
   /** Shared pages that its response takes. */
   pages: number
@@ -70,8 +72,8 @@ export class WorkerTasks {
    * Runs the first slice now. `done` or `failed` is called when the task ends, possibly before this returns. If a paused task is cancelled,
    * its `finally` blocks still run.
    */
-  run<T>(steps: Steps<T>, cancelled: () => boolean, done: (value: T) => void, failed: (thrown: unknown) => void): void {
-    const task: Task = { steps, cancelled, done: done as (value: unknown) => void, failed, workedMs: 0, pages: 0, startedMs: 0 }
+  run<T>(steps: Steps<T>, cancelled: () => boolean, done: (value: T) => void, failed: (thrown: unknown) => void, isUrgent = false): void {
+    const task: Task = { steps, cancelled, done: done as (value: unknown) => void, failed, isUrgent, workedMs: 0, pages: 0, startedMs: 0 }
     if (!this.#slice(task)) this.#queue(task, false)
   }
 
@@ -166,8 +168,9 @@ export class WorkerTasks {
   }
 }
 
-function levelOf({ workedMs }: Task): number {
-  return levelMs.findIndex((limit) => workedMs < limit)
+function levelOf({ workedMs, isUrgent }: Task): number {
+  const level = levelMs.findIndex((limit) => workedMs < limit)
+  return isUrgent ? Math.min(level, roundRobin - 1) : level
 }
 
 function giveUp(task: Task, why: PromhiveError): void {

@@ -29,6 +29,12 @@ import { workerRequests } from './requests.ts'
 import { WorkerShards } from './shards.ts'
 import { WorkerSnapshots } from './snapshots.ts'
 import type { WorkerPorts, WorkerState } from './state.ts'
+import { memoryBudget } from '../../../src/base/memory-budget.ts'
+import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
+
+/** How much of the head's share of the memory a series takes, for deciding how much of that share queries may borrow. */
+const bytesPerSeries = 600
 
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
@@ -101,6 +107,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     send,
   })
 
+  const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
   const state: WorkerState = {
     setup,
     head,
@@ -114,6 +121,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     ports,
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
+    queryMemory: new ThreadMemory(queryPool, ports.collectGarbage),
     damagedFiles: new Set(),
     save: (shard) => open.save(shard),
     families: () => [...headFamilies(chunks, snapshotsDamaged, snapshots), ...metrics.families()],
@@ -125,6 +133,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     log,
     send,
     damagedFiles: state.damagedFiles,
+    memory: state.queryMemory,
     takeMessages: () => {
       for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)
     },
@@ -138,6 +147,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   })
   const hear = (message: ToWorker, isBusy: boolean): void => {
     if (message.kind === 'records') head.views.advance()
+    queryPool.setHeadBytes(setup.worker, head.live * bytesPerSeries)
     if (message.kind === 'request') dispatcher.take(message, isBusy)
     else open.hear(message)
   }

@@ -11,8 +11,10 @@ const copyBytesMax = 16 << 10
 export class WrittenResponse {
   readonly out: JsonBytes
   readonly #taken: Uint8Array[] = []
-  constructor(pages: SharedPages) {
+  /** @param beforePage called before each page is taken; may throw. */
+  constructor(pages: SharedPages, beforePage = (): void => {}) {
     this.out = new JsonBytes(() => {
+      beforePage()
       const page = pages.take()
       this.#taken.push(page)
       return page
@@ -26,14 +28,22 @@ export class WrittenResponse {
       this.drop()
       return { data: [copy], transfer: [] }
     }
-    const data = this.out.parts()
+    return this.#passOn(this.out.parts(), this.#taken.splice(0))
+  }
+
+  /** Like `finish` for the pages that are full. The response goes on. */
+  takeFullPages(): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
+    return this.#passOn(this.out.takeFullParts(), this.#taken.splice(0, this.#taken.length - 1))
+  }
+
+  #passOn(data: Uint8Array[], pages: readonly Uint8Array[]): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
     // pages without a byte of the response are released here, because the receiver does not get them
-    if (data.length < this.#taken.length) releasePages(this.#taken.slice(data.length))
+    releasePages(pages.slice(data.length))
     return { data, transfer: data.flatMap(({ buffer }) => (buffer instanceof ArrayBuffer ? [buffer] : [])) }
   }
 
   /** Releases the pages of a response that is not needed. */
   drop(): void {
-    releasePages(this.#taken)
+    releasePages(this.#taken.splice(0))
   }
 }

@@ -2,6 +2,7 @@
 import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
+import type { ResponseHold } from '../../base/query-memory/reservation.ts'
 
 /** `body` is sent unchanged, part by part. `contentType` is '' for none. */
 export type ApiResponse = Readonly<{
@@ -9,7 +10,9 @@ export type ApiResponse = Readonly<{
   contentType: string
   body: string | readonly Uint8Array[]
   /** Follows the body and is generated while it is sent, so that a response of many megabytes is never in memory as a whole. */
-  rest?: AsyncIterable<string>
+  rest?: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>
+  /** The memory that a query has reserved for this response. It is released when the response is closed. */
+  hold?: ResponseHold | undefined
   headers?: Readonly<Record<string, string>>
 }>
 
@@ -45,6 +48,20 @@ const foot = utf8Bytes('}')
 export function successBytes(data: readonly Uint8Array[], warnings: readonly string[], infos: readonly string[]): ApiResponse {
   const end = warnings.length + infos.length === 0 ? foot : utf8Bytes(tail(warnings, infos) + '}')
   return { status: 200, contentType: json, body: [head, ...data, end] }
+}
+
+/** Like `successBytes`, with `data` followed by bytes that are generated while they are sent. */
+export function successStream(
+  data: readonly Uint8Array[],
+  more: AsyncIterable<Uint8Array>,
+  warnings: readonly string[],
+  infos: readonly string[],
+): ApiResponse {
+  async function* rest(): AsyncGenerator<string | Uint8Array> {
+    yield* more
+    yield tail(warnings, infos) + '}'
+  }
+  return { status: 200, contentType: json, body: [head, ...data], rest: rest() }
 }
 
 function tail(warnings: readonly string[], infos: readonly string[]): string {

@@ -25,7 +25,7 @@ export function send(reply: FastifyReply, response: ApiResponse, progress: Progr
   for (const name in headers) raw.setHeader(name, headers[name]!)
   if (contentType !== '') raw.setHeader('Content-Type', contentType)
   if (status !== 204 && rest === undefined) raw.setHeader('Content-Length', bytes)
-  if (bytes >= sliceBytes || rest !== undefined) reply.send(Readable.from(slices(parts, rest, progress)))
+  if (bytes >= sliceBytes || rest !== undefined) reply.send(Readable.from(slices(parts, rest, progress), { highWaterMark: 1 }))
   else if (bytes === 0) reply.send()
   // Fastify does not recognize shared memory as bytes, so that is copied even if it is the only part.
   else reply.send(parts.length === 1 && parts[0]!.buffer instanceof ArrayBuffer ? parts[0] : Buffer.concat(parts))
@@ -36,20 +36,24 @@ export function byteLength(parts: readonly Uint8Array[]): number {
 }
 
 async function* slices(parts: readonly Uint8Array[], rest: ApiResponse['rest'], progress: Progress): AsyncGenerator<Uint8Array> {
-  for (const part of parts) {
+  function* sliced(part: Uint8Array): Generator<Uint8Array> {
     for (let at = 0; at < part.length; at += sliceBytes) {
-      yield part.subarray(at, at + sliceBytes)
-      progress.takenBytes += Math.min(sliceBytes, part.length - at)
+      const slice = part.subarray(at, at + sliceBytes)
+      const { length } = slice
+      yield slice
+      progress.takenBytes += length
     }
   }
+  for (const part of parts) yield* sliced(part)
   let text = ''
   for await (const piece of rest ?? []) {
-    text += piece
-    if (text.length < sliceBytes) continue
-    yield utf8Bytes(text)
+    if (typeof piece === 'string') text += piece
+    if (typeof piece === 'string' && text.length < sliceBytes) continue
+    yield* sliced(utf8Bytes(text))
     text = ''
+    if (typeof piece !== 'string') yield* sliced(piece)
   }
-  if (text !== '') yield utf8Bytes(text)
+  yield* sliced(utf8Bytes(text))
 }
 
 /** Uses the first of gzip and deflate that the client lists, like Prometheus. */

@@ -3,6 +3,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Logger } from '../../base/logger.ts'
 import type { EdgeClock } from './routes.ts'
+import type { ResponseHold } from '../../base/query-memory/reservation.ts'
 
 /** The number of bytes that a client has read, which the responder updates. */
 export type Progress = { takenBytes: number }
@@ -40,6 +41,21 @@ export class ResponseMemory {
     this.#held.add(held)
     this.#bytes += bytes
     response.once('close', () => this.#drop(held))
+    return progress
+  }
+
+  /** Watches a response whose memory a query has reserved. Its reader is disconnected if it is slow while other queries wait for memory. */
+  watch(response: ServerResponse, hold: ResponseHold): Progress {
+    const progress = { takenBytes: 0 }
+    const sinceMs = this.#clock.monotonicMs()
+    hold.onPressure = (isUrgent) => {
+      const tookMs = this.#clock.monotonicMs() - sinceMs
+      if (tookMs < graceMs || (!isUrgent && progress.takenBytes / tookMs >= slowRateMax)) return
+      this.#logger.warn({ read: progress.takenBytes }, 'Queries are waiting for the memory of a large response: its reader is disconnected')
+      hold.onPressure = null
+      response.destroy()
+    }
+    response.once('close', hold.release)
     return progress
   }
 

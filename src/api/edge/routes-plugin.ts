@@ -101,7 +101,9 @@ function observeRequests(app: FastifyInstance, { clock, logger, tracer }: RouteD
   app.addHook('onSend', (request, reply, payload, next) => {
     if (payload instanceof Readable) {
       payload.on('data', (chunk: Uint8Array) => (reply.bodyBytes += chunk.length))
-      payload.on('error', (thrown) => logSendError(logger, request, thrown))
+      payload.on('error', (thrown) => {
+        if (!request.cancellation.aborted) logSendError(logger, request, thrown)
+      })
     } else if (payload instanceof Uint8Array) reply.bodyBytes = payload.length
     next()
   })
@@ -191,12 +193,13 @@ async function serve(route: Route, prefix: string, dependencies: RouteDependenci
     }
     return
   }
-  const { body } = response
+  const { body, hold } = response
+  if (isClosed) hold?.release()
   if (typeof body === 'string') send(reply, response)
   else if (isClosed) return releasePages(body)
   else {
     reply.raw.once('close', () => releasePages(body))
-    const progress = memory.hold(reply.raw, byteLength(body))
+    const progress = hold === undefined ? memory.hold(reply.raw, byteLength(body)) : memory.watch(reply.raw, hold)
     if (progress === null) send(reply, memoryExhausted)
     else send(reply, response, progress)
   }

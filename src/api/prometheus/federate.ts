@@ -13,6 +13,16 @@ import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import type { LatestSamples } from './series-routes.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { reservedResponse } from './reserved-response.ts'
+
+/** A piece of the response ends after this many series, or in protobuf after the family that reaches this number. */
+const pieceRows = 2_000
+/** Memory of a series while it is sorted and written, besides its labels. In protobuf, one family may have all series. */
+const rowBytes = 100
+const protobufRowBytes = 600
+
+const isTemporary = ({ code }: PromhiveError): boolean => code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT'
 
 export function federateRoute(edge: Edge): Route {
   const { backend, clock, metrics, logger } = edge
@@ -29,7 +39,7 @@ export function federateRoute(edge: Edge): Route {
     path: '/federate',
     right: 'read',
     compress: true,
-    handler: async ({ form, header, signal }): Promise<ApiResponse> => {
+    handler: async ({ form, header, cancellation }): Promise<ApiResponse> => {
       if (form.problem !== null) return plainError(400, `error parsing form values: ${form.problem}`)
       let matchers
       try {
@@ -41,19 +51,23 @@ export function federateRoute(edge: Edge): Route {
       const format = negotiate(header('accept'))
       if (matchers.length === 0) return { status: 200, contentType: format.contentType, body: '' }
       const endMs = clock.nowMs()
-      let found: LatestSamples
+      const query = { matchers, startMs: endMs - backend.queries.lookbackMs, endMs, limit: 0 }
+      const nameless = (labels: Labels): void =>
+        logger.warn({ metric: [...labelPairs(labels)] }, 'Ignoring nameless metric during federation')
       try {
-        found = await backend.series.latest({ matchers, startMs: endMs - backend.queries.lookbackMs, endMs, limit: 0 }, signal)
+        return await reservedResponse(backend.series, cancellation, 'narrow match[]', async (reservation) => {
+          const found = await reservation.handOver(() => backend.series.latest(query, reservation))
+          reservation.reserve(copiedBytes(found) + found.labels.length * (format.kind === 'protobuf' ? protobufRowBytes : rowBytes))
+          countWarnings(warnings, found)
+          const pieces = federationPieces(found, backend.status.externalLabels(), format, nameless)
+          const response = { status: 200, contentType: format.contentType }
+          return found.labels.length > pieceRows ? { ...response, body: [], rest: pieces } : { ...response, body: [...pieces] }
+        })
       } catch (thrown) {
         errors.inc()
-        if (thrown instanceof PromhiveError) return plainError(thrown.code === 'UNAVAILABLE' ? 503 : 500, thrown.message)
-        throw thrown
+        if (!(thrown instanceof PromhiveError)) throw thrown
+        return plainError(thrown.code === 'QUERY_LIMIT' ? 422 : isTemporary(thrown) ? 503 : 500, thrown.message)
       }
-      countWarnings(warnings, found)
-      const body = writeFederation(found, backend.status.externalLabels(), format, (labels) =>
-        logger.warn({ metric: [...labelPairs(labels)] }, 'Ignoring nameless metric during federation'),
-      )
-      return { status: 200, contentType: format.contentType, body: [body] }
     },
   }
 }
@@ -62,20 +76,23 @@ function countWarnings(counter: Numbers, found: LatestSamples): void {
   if (found.warnings.length > 0) counter.inc(found.warnings.length)
 }
 
-/** Writes an exposition: families sorted by name, their series in the order found. Adds external labels that a series lacks. */
-export function writeFederation(
+/** Writes an exposition in pieces: families sorted by name, their series in the order found. Adds external labels that a series lacks. */
+export function* federationPieces(
   found: LatestSamples,
   external: Labels,
   format: MetricFormat,
   nameless: (labels: Labels) => void,
-): Uint8Array {
+): Generator<Uint8Array> {
   const added = [...labelPairs(external)]
   if (labelValue(external, 'instance') === '') added.push(['instance', ''])
   added.sort(([a], [b]) => compareText(a, b))
   const names = found.labels.map(metricName)
   const order = Uint32Array.from(names.keys()).sort((a, b) => compareText(names[a]!, names[b]!) || a - b)
-  const families: Family[] = []
-  let current: Family | null = null
+  const write = (families: readonly Family[]): Uint8Array =>
+    format.kind === 'protobuf' ? familiesProto(families, format) : utf8Bytes(familiesText(families, format))
+  let families: Family[] = []
+  let rows = 0
+  let current = null as Family | null
   for (const i of order) {
     const histogram = found.histograms?.[i] ?? null
     const custom = histogram?.schema === customBucketsSchema
@@ -87,7 +104,14 @@ export function writeFederation(
       continue
     }
     const type = histogram === null ? 'untyped' : histogram.counterReset === counterReset.gauge ? 'gaugehistogram' : 'histogram'
-    if (current === null || current.name !== name || current.type !== type) families.push((current = { name, type, rows: [] }))
+    const isSameFamily = current?.name === name && current.type === type
+    if (rows >= pieceRows && (format.kind !== 'protobuf' || !isSameFamily)) {
+      yield write(families)
+      families = []
+      rows = 0
+    }
+    rows++
+    if (!isSameFamily || families.length === 0) families.push((current = { name, type, rows: [], isContinued: isSameFamily }))
     const pairs: string[] = []
     const add = (label: string, value: string): void => {
       const escaped = escapeName(label, format.escaping)
@@ -96,19 +120,20 @@ export function writeFederation(
     }
     for (const [label, value] of labelPairs(labels)) if (label !== metricNameLabel) add(label, value)
     for (const [label, value] of added) if (labelValue(labels, label) === '') add(label, value)
-    current.rows.push({ pairs, timeMs: found.times[i]!, value: found.values[i]!, histogram })
+    current!.rows.push({ pairs, timeMs: found.times[i]!, value: found.values[i]!, histogram })
   }
-  return format.kind === 'protobuf' ? familiesProto(families, format) : utf8Bytes(familiesText(families, format))
+  yield write(families)
 }
 
 type Row = Readonly<{ pairs: readonly string[]; timeMs: number; value: number; histogram: Histogram | null }>
-type Family = { name: string; type: 'untyped' | 'histogram' | 'gaugehistogram'; rows: Row[] }
+/** `isContinued`: the previous piece has the first rows of this family. */
+type Family = { name: string; type: 'untyped' | 'histogram' | 'gaugehistogram'; rows: Row[]; isContinued: boolean }
 
 function familiesText(families: readonly Family[], format: MetricFormat): string {
   const parts: string[] = []
   for (const family of families) {
     const name = escapeName(family.name, format.escaping)
-    parts.push(`# TYPE ${nameText(name)} ${family.type === 'gaugehistogram' ? 'histogram' : family.type}\n`)
+    if (!family.isContinued) parts.push(`# TYPE ${nameText(name)} ${family.type === 'gaugehistogram' ? 'histogram' : family.type}\n`)
     for (const { pairs, timeMs, value, histogram } of family.rows) {
       if (histogram === null) {
         parts.push(`${seriesText(name, pairs)} ${formatFloatG(value)} ${timeMs}\n`)

@@ -6,7 +6,7 @@ import { printGoDuration } from '../../model/go-duration.ts'
 import { type Labels, labelsToObject, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { formatSampleValue } from '../../model/number-text.ts'
-import { type ApiResponse, noContent, success, successBytes } from '../edge/envelope.ts'
+import { type ApiResponse, noContent, success, successBytes, successStream } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import type { ApiRequest } from '../edge/routes.ts'
 import { type ApiRoute, json, limitParameter, type Operation, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
@@ -25,6 +25,7 @@ import {
   wholeMs,
 } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
+import type { ResponseHold } from '../../base/query-memory/reservation.ts'
 
 /** Functions for PromQL texts. All throw PromhiveError PROMQL_PARSE with the same message as Prometheus: `1:5: parse error: …`. */
 export interface QueryLanguage {
@@ -61,6 +62,8 @@ export type QueryOptions = Readonly<{
    * Default: true.
    */
   partialResponse?: boolean
+  /** Whether a large response may be streamed. Default: false. */
+  isStreamed?: boolean
   origin: RequestOrigin
 }>
 
@@ -77,6 +80,9 @@ export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: numbe
  */
 export type QueryResponse = Readonly<{
   data: readonly Uint8Array[]
+  /** Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must release. */
+  rest?: AsyncIterable<Uint8Array>
+  hold?: ResponseHold
   truncated: boolean
   warnings: readonly string[]
   infos: readonly string[]
@@ -392,6 +398,7 @@ function queryOptions(edge: Edge, request: ApiRequest, limit: number): QueryOpti
     useStartTimestamps: useStartTimestamps(request),
     cost: edge.options.enableQueryCost ? costOf(form) : null,
     partialResponse: partialResponseOf(form),
+    isStreamed: true,
     origin: originOf(edge, request),
   }
 }
@@ -433,7 +440,8 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
 
 function queryResponse(result: QueryResponse, stats: string): ApiResponse {
   const warnings = [...result.warnings, ...(result.truncated ? [truncated] : []), ...statsWarnings(stats)]
-  return successBytes(result.data, warnings, result.infos)
+  const { data, rest, hold, infos } = result
+  return { ...(rest === undefined ? successBytes(data, warnings, infos) : successStream(data, rest, warnings, infos)), hold }
 }
 
 function statsWarnings(stats: string): readonly string[] {

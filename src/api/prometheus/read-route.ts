@@ -13,12 +13,15 @@ import { ByteWriter } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { Semaphore } from '../../base/semaphore.ts'
 import { compareLabels, type Labels } from '../../model/labels.ts'
-import { plainError } from '../edge/envelope.ts'
+import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import { readBody } from '../edge/read-body.ts'
 import type { ApiRoute } from './openapi-operation.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import type { Reservation } from '../../base/query-memory/reservation.ts'
+import { reservedResponse } from './reserved-response.ts'
 
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 
@@ -57,7 +60,7 @@ export function readRoute(edge: Edge): ApiRoute {
         try {
           const body = await readBody(raw, readRequestBytesMax)
           if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
-          let request
+          let request: ReadRequest
           try {
             request = decodeReadRequest(body.bytes)
           } catch (thrown) {
@@ -74,23 +77,17 @@ export function readRoute(edge: Edge): ApiRoute {
             )
           }
           const external = backend.status.externalLabels()
-          if (type === chunks) {
-            const frames = await chunkFrames(edge, request, external, signal)
-            return { status: 200, contentType: chunkedContentType, body: frames }
-          }
-          const results: (readonly ReadSeries[])[] = []
-          for (const { startMs, endMs, matchers } of request.queries) {
-            const query = { matchers: withoutExternal(matchers, external), startMs, endMs, samplesMax: options.remoteReadSamplesMax }
-            results.push(await backend.series.samples(query, signal))
-          }
-          const bytes = encodeReadResponse(results, external)
-          return { status: 200, contentType: 'application/x-protobuf', body: [bytes], headers: { 'Content-Encoding': 'snappy' } }
+          return await reservedResponse(backend.series, signal, 'select fewer series, shorten the range', async (reservation) =>
+            type === chunks
+              ? { status: 200, contentType: chunkedContentType, body: await chunkFrames(edge, request, external, reservation) }
+              : samplesResponse(edge, request, external, reservation),
+          )
         } catch (thrown) {
           if (!(thrown instanceof PromhiveError)) throw thrown
           if (thrown.code === 'TOO_LARGE') {
             return plainError(400, 'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`)
           }
-          return plainError(thrown.code === 'BAD_REQUEST' ? 400 : 500, thrown.message)
+          return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
         } finally {
           giveBack()
         }
@@ -106,17 +103,38 @@ const samples = 0
 
 const chunks = 1
 
+async function samplesResponse(
+  { backend, options }: Edge,
+  { queries }: ReadRequest,
+  external: Labels,
+  reservation: Reservation,
+): Promise<ApiResponse> {
+  const results: (readonly ReadSeries[])[] = []
+  for (const { startMs, endMs, matchers } of queries) {
+    const query = { matchers: withoutExternal(matchers, external), startMs, endMs, samplesMax: options.remoteReadSamplesMax }
+    const found = await reservation.handOver(() => backend.series.samples(query, reservation))
+    // For the samples, their message, which is copied as it grows, and the compressed message
+    reservation.reserve(4 * copiedBytes(found))
+    results.push(found)
+  }
+  const body = [encodeReadResponse(results, external)]
+  return { status: 200, contentType: 'application/x-protobuf', body, headers: { 'Content-Encoding': 'snappy' } }
+}
+
 /** Encodes series, sorted by their labels including the external ones. */
 async function chunkFrames(
   { backend, options }: Edge,
   { queries }: ReadRequest,
   external: Labels,
-  signal: AbortSignal,
+  reservation: Reservation,
 ): Promise<Uint8Array[]> {
   const out: Uint8Array[] = []
   for (const [i, { startMs, endMs, matchers }] of queries.entries()) {
     const query = { matchers: withoutExternal(matchers, external), startMs, endMs, bytesMax: options.responseBytesMax }
-    const found = (await backend.series.chunks(query, signal)).map((one) => ({ ...one, labels: withExternal(one.labels, external) }))
+    const stored = await reservation.handOver(() => backend.series.chunks(query, reservation))
+    // For the chunks and their frames
+    reservation.reserve(2 * copiedBytes(stored))
+    const found = stored.map((one) => ({ ...one, labels: withExternal(one.labels, external) }))
     found.sort((a, b) => compareLabels(a.labels, b.labels))
     const frames = new ByteWriter(1 << 16)
     for (const one of found) {

@@ -58,6 +58,10 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
     }
     return metadata.byName
   }
+  const valuesOf: typeof backend.series.labelValues = (name, query, signal) =>
+    backend.series.reserving(signal, 'narrow match[], shorten the range', (reservation) =>
+      backend.series.labelValues(name, query, reservation),
+    )
   return [
     {
       methods,
@@ -76,7 +80,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       handler: async (request) => {
         const search = searchOf(edge, request.form, 'metric_names')
         const withMetadata = boolean(request.form, 'include_metadata', false)
-        const found = await backend.series.labelValues(metricNameLabel, search.query, request.signal)
+        const found = await valuesOf(metricNameLabel, search.query, request.signal)
         const byName = withMetadata ? await metadataByName() : null
         return stream(request, search, found, ({ value }) => {
           const known = byName?.of(value)
@@ -122,7 +126,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         const search = searchOf(edge, request.form, 'label_values')
         const label = request.form.first('label')
         if (label === '') throw badRequest('missing required parameter "label"')
-        return stream(request, search, await backend.series.labelValues(label, search.query, request.signal), ({ value }) => ({ value }))
+        return stream(request, search, await valuesOf(label, search.query, request.signal), ({ value }) => ({ value }))
       },
     },
   ]

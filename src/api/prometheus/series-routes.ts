@@ -15,6 +15,7 @@ import { listOf, ref, text } from './openapi-schemas.ts'
 import { invalidParameter, limitOf, maxTimeMs, minTimeMs, partialResponseOf, timeOr } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import { type Found, type QueryResponse, type QueryLanguage, truncated } from './query-routes.ts'
+import { type ReadMemory, reservedResponse } from './reserved-response.ts'
 
 /**
  * A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors, everything does.
@@ -32,7 +33,7 @@ export type SeriesQuery = Readonly<{
 /** A request for label names, for values of the label `name`, or for label sets. */
 export type ListQuery = SeriesQuery & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
 
-export interface SeriesBackend {
+export interface SeriesBackend extends ReadMemory {
   /** Sorted. */
   labelNames(query: SeriesQuery, signal: Cancellation): Promise<Found<string>>
   /** Sorted. */
@@ -45,9 +46,9 @@ export interface SeriesBackend {
    * Raw samples for remote read, with series sorted by labels and samples by time.
    * Throws TOO_LARGE if there are more than `samplesMax` samples.
    */
-  samples(query: SamplesQuery, signal: AbortSignal): Promise<readonly SeriesSamples[]>
+  samples(query: SamplesQuery, signal: Cancellation): Promise<readonly SeriesSamples[]>
   /** Like `samples`, as chunks. Throws TOO_LARGE if they have more than `bytesMax` bytes. */
-  chunks(query: ChunksQuery, signal: AbortSignal): Promise<readonly ChunkedSeries[]>
+  chunks(query: ChunksQuery, signal: Cancellation): Promise<readonly ChunkedSeries[]>
 }
 
 /** Columns, in which entry i belongs to series i. `histograms` is null if there are none. */
@@ -99,7 +100,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async ({ form, cancellation }) => {
         const { query, warnings } = seriesQuery(edge, form)
-        return listResponse(await backend.series.listed({ ...query, kind: 'labelNames', name: '' }, cancellation), warnings)
+        return listResponse(backend.series, { ...query, kind: 'labelNames', name: '' }, warnings, cancellation)
       },
     },
     {
@@ -124,7 +125,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
         const name = unescapeName(given, 'values')
         if (name === '' || !name.isWellFormed() || name.includes('\ufffd')) throw badRequest(`invalid label name: ${quote(name)}`)
         const { query, warnings } = seriesQuery(edge, form)
-        return listResponse(await backend.series.listed({ ...query, kind: 'labelValues', name }, cancellation), warnings)
+        return listResponse(backend.series, { ...query, kind: 'labelValues', name }, warnings, cancellation)
       },
     },
   ]
@@ -153,7 +154,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
       form.demand()
       if (form.all('match[]').length === 0) throw badRequest('no match[] parameter provided')
       const { query, warnings } = seriesQuery(edge, form, true)
-      return listResponse(await backend.series.listed({ ...query, kind: 'series', name: '' }, cancellation), warnings)
+      return listResponse(backend.series, { ...query, kind: 'series', name: '' }, warnings, cancellation)
     },
   }
 }
@@ -187,6 +188,9 @@ function seriesQuery(
   }
 }
 
-function listResponse({ data, truncated: cut, warnings, infos }: QueryResponse, more: readonly string[]): ApiResponse {
-  return successBytes(data, [...warnings, ...(cut ? [truncated] : []), ...more], infos)
+function listResponse(series: SeriesBackend, query: ListQuery, more: readonly string[], signal: Cancellation): Promise<ApiResponse> {
+  return reservedResponse(series, signal, 'narrow match[], set limit, shorten the range', async (reservation) => {
+    const { data, truncated: cut, warnings, infos } = await series.listed(query, reservation)
+    return successBytes(data, [...warnings, ...(cut ? [truncated] : []), ...more], infos)
+  })
 }

@@ -20,6 +20,7 @@ import {
 } from '../vector.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { calendarBeyond, calendarFunctions } from './calendar.ts'
+import { labelSetBytes } from '../../base/query-memory/estimate.ts'
 
 /** What all functions need: whether names are removed at the end of the query, and the budget. */
 export type FunctionContext = Readonly<{ delayed: boolean; budget: Budget }>
@@ -264,9 +265,11 @@ export function labelReplace(input: Vector, [dst, replacement, src, pattern]: re
     if (result === undefined) {
       const match = regex.match(value)
       result = match === null ? null : regex.expand(replacement!, match)
+      context.budget.reserve(result?.length ?? 0)
       known.set(value, result)
     }
     const replaced = result === null ? own : withLabel(own, dst!, result)
+    context.budget.reserve(labelSetBytes(replaced))
     labels.push(replaced)
     // Series that only get a label stay different
     if (result !== null && replaced.length <= own.length) mayBeEqual = true
@@ -309,7 +312,11 @@ export function labelJoin(input: Vector, [dst, separator, ...sources]: readonly 
   if (!isUtf8Name(dst!)) throw executionError(`invalid destination label name in label_join(): ${dst}`)
   settleNames(input)
   context.budget.tick(input.length * 32)
-  const labels = input.labels.map((own) => withLabel(own, dst!, sources.map((source) => labelValue(own, source)).join(separator)))
+  const labels = input.labels.map((own) => {
+    const values = sources.map((source) => labelValue(own, source))
+    context.budget.reserve(values.reduce((bytes, { length }) => bytes + length + separator!.length, labelSetBytes(own)))
+    return withLabel(own, dst!, values.join(separator))
+  })
   const dropNames = dst === '__name__' ? null : input.dropNames
   return mergeDuplicates({ ...input, labels, dropNames, distinctWithoutNames: false }, context.budget)
 }

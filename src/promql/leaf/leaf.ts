@@ -3,7 +3,7 @@
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → rows of a vector | partial aggregate
 import type { SampleColumns } from '../../model/samples.ts'
-import { SampleColumns as Columns, type SeriesSource } from '../../model/samples.ts'
+import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { histogramSize, withCounterReset, usesCustomBuckets } from '../../model/histogram-arithmetic.ts'
@@ -12,10 +12,10 @@ import { metricName, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import { firstAtOrBeyond, interpolated } from '../../kernels/counter.ts'
-import { Accumulator, Grouping, type AccumulatedOp, type PartialAggregate } from '../aggregation.ts'
-import { Annotations, type Annotation } from '../annotations.ts'
+import { Accumulator, Grouping, type AccumulatedOp } from '../aggregation.ts'
+import { Annotations } from '../annotations.ts'
 import type { PromqlFeatures, Span } from '../ast.ts'
-import { executionError, type Budget } from '../budget.ts'
+import { Budget, executionError } from '../budget.ts'
 import { interpolatedHistogram } from '../functions/range-histograms.ts'
 import { RangeRunner, removeStale, splitHistograms, type RangeCall, type WindowTimes } from '../functions/range.ts'
 import { traitsOf } from '../functions/signatures.ts'
@@ -24,6 +24,7 @@ import { withNativeAsClassic } from '../native-as-classic.ts'
 import { finished, type Steps } from '../steps.ts'
 import { keepExtremes } from '../ranking.ts'
 import {
+  cellBytes,
   floatSample,
   hasTypeOrUnit,
   histogramSample,
@@ -34,6 +35,12 @@ import {
   type HistogramRow,
   type Vector,
 } from '../vector.ts'
+import { labelSetBytes } from '../../base/query-memory/estimate.ts'
+import { histogramRowBytes, rawSeriesBytes } from '../memory.ts'
+import { estimateSteps, type LeafEstimate } from './estimate.ts'
+import type { LeafResult, LeafStats, RawSeries } from './leaf-result.ts'
+
+export type { LeafResult, LeafStats, RawSeries }
 
 /** Evaluation times: startMs + k · stepMs for k = 0 … steps − 1. */
 export type Grid = Readonly<{ startMs: number; stepMs: number; steps: number }>
@@ -83,34 +90,6 @@ export type LeafAggregate = Readonly<{
   span: Span
 }>
 
-/** One series of a range vector. Floats and histograms are separate, and both sorted by time. */
-export type RawSeries = {
-  labels: Labels
-  times: Float64Array
-  values: Float64Array
-  histogramTimes: Float64Array
-  histograms: Histogram[]
-}
-
-export type LeafStats = {
-  samples: Float64Array
-  read: Float64Array
-  peak: number
-  /** Number of series that the selector found. */
-  series: number
-}
-
-export type LeafResult = {
-  /** The series; null unless the leaf is asked for them. */
-  vector: Vector | null
-  /** For each aggregation of the leaf, a partial result of sum, avg, … or the series that topk and bottomk keep. */
-  parts: (PartialAggregate | null)[]
-  kept: (Vector | null)[]
-  raw: RawSeries[] | null
-  annotations: readonly Annotation[]
-  stats: LeafStats
-}
-
 /** Runs a leaf over the series of one source, such as a shard. Throws the errors of Budget, and PROMQL_EXECUTION. */
 export function runLeaf(leaf: Leaf, source: SeriesSource, budget: Budget): LeafResult {
   return finished(leafSteps(leaf, source, budget))
@@ -140,10 +119,13 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   stats.series = set.length
   budget.checkSeries(set.length)
   const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
+  budget.reserve(set.length * selectedSeriesBytes)
+  const estimate = read === set.length && mayBeLarge(leaf, read) ? yield* estimateOf(leaf, set, budget) : null
+  if (estimate !== null) budget.expect(estimate.bytes)
   if (work.kind === 'raw') {
     result.raw = yield* rawSteps(leaf, work, set, read, columns, stats, budget)
   } else {
-    const rows = new LeafRows(leaf, read, annotations, stats, budget)
+    const rows = new LeafRows(leaf, read, estimate?.rows ?? null, annotations, stats, budget)
     const isInOrder = isAll && (!inAnyOrder || set.isInCreationOrder === true)
     for (let i = 0; i < read; i++) {
       set.read(i, columns)
@@ -156,7 +138,24 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   if (read < set.length) for (let k = 0; k < steps; k++) result.stats.read[k]! *= set.length / read
   stats.peak = budget.peak
   budget.give(budget.current - held)
+  budget.release(set.length * selectedSeriesBytes)
   return result
+}
+
+/** Memory of the lists that a selector makes of its series. */
+const selectedSeriesBytes = 32
+/** Smaller results are not worth an estimate. */
+const estimatedBytesMin = 8 << 20
+
+function mayBeLarge(leaf: Leaf, series: number): boolean {
+  return leaf.work.kind === 'raw' || (keepsRows(leaf) && series * (leaf.grid.steps * cellBytes + 256) > estimatedBytesMin)
+}
+
+function estimateOf(leaf: Leaf, set: SeriesSet, budget: Budget): Steps<LeafEstimate | null> {
+  // The set already has classic histograms in place of native ones. The probes must not count for the query's statistics and limits
+  const rowsOnly = { ...leaf, wantsVector: true, aggregates: [], features: { ...leaf.features, nativeAsClassic: false } }
+  const pause = (): boolean => (budget.poll(), budget.takePause())
+  return estimateSteps(set, (probes) => leafSteps(rowsOnly, { select: () => probes }, new Budget({ samplesMax: Infinity, pause })))
 }
 
 /** Functions whose result depends only on the number of samples. */
@@ -169,8 +168,8 @@ function lookTimes(leaf: Leaf): { firstMs: number; stepMs: number } {
     : { firstMs: leaf.fixedMs, stepMs: 0 }
 }
 
-/** Initial size of a vector, because growing copies it. */
-const cellsAtFirst = 1 << 22
+/** Initial size of a vector whose size has not been estimated, because growing copies it. */
+const cellsAtFirst = 1 << 20
 
 /** Makes rows from series, and groups from rows if the leaf aggregates. */
 class LeafRows {
@@ -186,8 +185,9 @@ class LeafRows {
   readonly #at: Int32Array
   readonly #first: number
   readonly #step: number
+  readonly #series: number
   #typed = false
-  constructor(leaf: Leaf, series: number, annotations: Annotations, stats: LeafStats, budget: Budget) {
+  constructor(leaf: Leaf, series: number, expectedRows: number | null, annotations: Annotations, stats: LeafStats, budget: Budget) {
     const { grid, work, aggregates, features } = leaf
     this.#leaf = leaf
     this.#annotations = annotations
@@ -202,7 +202,8 @@ class LeafRows {
         ? traitsOf(work.call.func).keepsName !== true
         : work.kind === 'lookback' && (work.mode === 'time' || work.mode === 'startTime')
     this.#keepsRows = keepsRows(leaf)
-    const rows = this.#keepsRows ? Math.min(series, Math.max(16, Math.floor(Math.min(cellsAtFirst, budget.cellsMax) / grid.steps))) : 1
+    this.#series = series
+    const rows = this.#keepsRows ? Math.min(series, expectedRows ?? Math.max(16, Math.floor(cellsAtFirst / grid.steps))) : 1
     this.#vector = startVector(grid.steps, rows, budget)
     // Series with only some of their labels share them with others
     const isShared = !this.#keepsRows && namesLookedAt(leaf) !== null
@@ -232,7 +233,7 @@ class LeafRows {
     const vector = this.#vector
     const { steps } = this.#leaf.grid
     if (this.#leaf.statsOnly && columns.histograms !== null) stripBuckets(columns)
-    const base = nextRow(vector, this.#budget)
+    const base = nextRow(vector, this.#budget, this.#series)
     let row: HistogramRow | null
     if (this.#runner !== null) row = this.#runner.run(columns, labels, vector.values, vector.presence, base)
     else row = this.#lookback(columns, labels, base)
@@ -250,6 +251,7 @@ class LeafRows {
       vector.presence.fill(0, base, base + steps)
       return
     }
+    this.#budget.reserve(8 + labelSetBytes(labels) + (row === null ? 0 : histogramRowBytes(row)))
     pushRow(vector, labels, row, this.#dropsName && delayed)
     if (createdUs !== null) (vector.createdUs ??= []).push(createdUs)
   }
@@ -426,6 +428,7 @@ function* rawSteps(
     for (const histogram of raw.histograms) size += histogramSize(histogram)
     if (size === 0) continue
     budget.take(size)
+    budget.reserve(rawSeriesBytes(raw))
     stats.samples[0]! += size
     stats.read[0]! += size
     out.push(raw)

@@ -2,6 +2,8 @@
 import type { Labels } from '../../model/labels.ts'
 import { packLabels, unpackLabels, type PackedLabels } from '../../model/packed-labels.ts'
 import type { LeafResult } from './leaf.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { LiveMemory } from '../memory.ts'
 
 /** A leaf's result that can be sent to another thread. It has to be unpacked there. */
 export type PackedLeafResult = Readonly<{ result: LeafResult; labels: readonly PackedLabels[] }>
@@ -45,6 +47,16 @@ export function columnBuffers(results: readonly PackedLeafResult[]): ArrayBuffer
     for (const series of result.raw ?? []) give(series.times, series.values, series.histogramTimes)
   }
   return [...buffers]
+}
+
+/** The memory of a result once it is unpacked. */
+export function unpackedBytes({ result, labels }: PackedLeafResult): number {
+  const memory = new LiveMemory()
+  memory.addLeaf(result)
+  return labels.reduce(
+    (bytes, { strings, refs, ends }) => bytes + copiedBytes(strings) + refs.length * 12 + ends.length * 160,
+    memory.bytes,
+  )
 }
 
 export function unpackLeafResult({ result, labels }: PackedLeafResult): LeafResult {

@@ -40,6 +40,7 @@ import type { Settings } from './settings.ts'
 import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { Storage } from '../storage/storage.ts'
+import { priorities } from '../../base/query-memory/pool.ts'
 
 export type BackendDependencies = Readonly<{
   settings: Settings
@@ -79,8 +80,8 @@ export type BackendDependencies = Readonly<{
 export function apiBackend(deps: BackendDependencies): ApiBackend {
   const { settings } = deps
   let madeFor: Storage | null = null
-  let made: SeriesBackend | null = null
-  const series = (): SeriesBackend => {
+  let made: ReturnType<typeof seriesBackend> | null = null
+  const series = (): ReturnType<typeof seriesBackend> => {
     const storage = deps.storage()
     if (made === null || madeFor !== storage) {
       madeFor = storage
@@ -102,6 +103,10 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     lookbackMs: settings.flags['query.lookback-delta'],
   }
   const lists: SeriesBackend = {
+    reserving: (signal, advice, work) =>
+      deps
+        .storage()
+        .workers.queryMemory.run({ priority: priorities.client, signal, advice, timeoutMs: settings.flags['query.timeout'] }, work),
     labelNames: (query, signal) => series().labelNames(query, signal),
     labelValues: (name, query, signal) => series().labelValues(name, query, signal),
     listed: (query, signal) => series().listed(query, signal),

@@ -12,6 +12,7 @@ import { withExternalLabels, withoutExternalLabels } from '../../promql/external
 import { parseExpr } from '../../promql/parse/parse.ts'
 import { printExpr } from '../../promql/print.ts'
 import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
 
 /** @param external the labels now; a reload may change them. */
 export function labelledQueries(backend: QueryBackend, external: () => Labels, features: PromqlFeatures): QueryBackend {
@@ -58,8 +59,11 @@ export function labelledSeries(backend: SeriesBackend, external: () => Labels): 
       return { data: out.parts(), truncated, warnings, infos: [] }
     }
     const response = await backend.listed(stored(query), signal)
-    const sets = JSON.parse(Buffer.concat(response.data).toString()) as readonly Readonly<Record<string, string>>[]
+    const text = Buffer.concat(response.data).toString()
     releasePages(response.data)
+    // For the label sets as objects, arrays, keys and text again
+    reservationOf(signal)?.reserve(text.length * 10)
+    const sets = JSON.parse(text) as readonly Readonly<Record<string, string>>[]
     const labelled = sets.map((set) => labelsFrom([...labelPairs(external()), ...Object.entries(set)]))
     writeLabelSets([...new Map(labelled.map((set) => [labelsKey(set), set])).values()], 0, out)
     return { ...response, data: out.parts() }

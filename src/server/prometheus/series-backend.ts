@@ -24,6 +24,8 @@ import {
   type SelectRequest,
   type SeriesHolders,
 } from '../../../actors/storage-shard/shared/operations.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
 
 /**
  * @param remote other servers that may have more series. Like Prometheus, this does not ask them for names and values of labels.
@@ -33,7 +35,7 @@ export function seriesBackend(
   { workers, holders }: Pick<Storage, 'workers' | 'holders'>,
   remote: () => Pick<RemoteRead, 'isOn' | 'read'> | undefined = () => undefined,
   history: () => HistoryQueries | null = () => null,
-): SeriesBackend {
+): Omit<SeriesBackend, 'reserving'> {
   const lists = new LabelLists(workers)
   // A request without a start is about present series, so blocks of many years are not opened for it
   const pastOf = ({ startMs }: Range): HistoryQueries | null => (startMs <= minTimeMs ? null : history())
@@ -55,7 +57,11 @@ export function seriesBackend(
       const others = kind === 'series' && remote()?.isOn === true ? remote()! : null
       const past = pastOf(query)
       if (workers.count === 1 && holders === workers && others === null && past === null) return lists.request(query, signal)
-      const out = new JsonBytes()
+      const reservation = reservationOf(signal)
+      const out = new JsonBytes(() => {
+        reservation?.reserve(pageBytes)
+        return new Uint8Array(pageBytes)
+      })
       let count: number
       let warnings: readonly string[] = []
       if (kind === 'series') {
@@ -70,6 +76,8 @@ export function seriesBackend(
         ])
         warnings = [...own.warnings, ...(theirs?.warnings ?? []), ...(older?.lacks ?? [])]
         const elsewhere = [...(theirs?.series ?? []), ...(older?.series ?? [])].flat()
+        // For the label sets as arrays, and their keys
+        for (const { strings, refs, ends } of own.answers) reservation?.reserve(copiedBytes(strings) + refs.length * 20 + ends.length * 120)
         const sets = distinct([...own.answers.flatMap(unpackLabels), ...elsewhere.map(({ labels }) => labels)])
         count = sets.length
         writeLabelSets(sets, limit, out)
@@ -93,6 +101,8 @@ export function seriesBackend(
     },
   }
 }
+
+const pageBytes = 16 << 10
 
 type Range = Readonly<{ startMs: number; endMs: number }>
 

@@ -313,11 +313,11 @@ export class HiveWorld {
     const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
     const deps = { ...wired, ...ports }
     const member = new MemberStorage({ ...deps, membership, dataDirectory: '/data' })
-    unserve = this.network.serve(name, ({ headers, body }) =>
-      machine.arrive(
-        new Promise((resolve) => machine.pass(() => resolve(member.respond(headers[peerSecretHeader] ?? '', body!, new Cancel())))),
-      ),
-    )
+    unserve = this.network.serve(name, ({ headers, body }) => {
+      const closed = new Cancel()
+      const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
+      return machine.arrive(new Promise((resolve) => machine.pass(() => resolve(respond()))))
+    })
     const storage = this.#mistake.storage(
       await openStorage(
         {

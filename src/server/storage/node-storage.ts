@@ -12,6 +12,7 @@ import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.
 import type { HivePart } from './hive-part.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageSettings } from './storage-options.ts'
+import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 
 /** For agents, which never write blocks. */
 const agentRangeMs = 365 * 86_400_000
@@ -68,6 +69,7 @@ export function openNodeStorage(
       compute,
       logger,
       replay,
+      collectGarbage,
       onRecovering: recovering.resolve,
       ...(hive !== undefined && { hive: hive.part }),
     },

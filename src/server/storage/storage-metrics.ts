@@ -5,6 +5,7 @@ import type { WorkerStatus } from '../../../actors/storage-shard/shared/worker-p
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { counted } from '../../../actors/storage-shard/shared/counts.ts'
 import type { Storage } from './storage.ts'
+import { queryMemoryMetrics } from '../../../actors/query/memory-queue.ts'
 
 const family =
   (kind: MetricKind) =>
@@ -26,6 +27,7 @@ export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> 
     ...timeRangeMetrics(workers),
     ...sampleMetrics(workers),
     ...exemplarMetrics(workers),
+    ...queryMemoryMetrics(storage.workers.queryMemory.status()),
     ...logMetrics(storage),
     ...maintenanceMetrics(storage, workers),
     ...storage.logMetrics.families(storage.appender, storage.logFiles),

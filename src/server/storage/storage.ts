@@ -39,6 +39,8 @@ export type StorageDependencies = Readonly<{
   replay?: ReplayProgress
   /** Called when the log is open and the storage workers have begun to recover: from then on, this thread has little to do. */
   onRecovering?: () => void
+  /** Runs a full garbage collection in the main thread. */
+  collectGarbage?: () => void
   /** Set if this node is in a hive. */
   hive?: HivePart
   /** Replaces the storage workers' program: a simulation runs it in the same thread, with its own disk and clock. */
@@ -180,7 +182,10 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         await workers.requestAll(operations.setBlockOptions, next.blocks)
       },
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
-      maintain: () => maintenance.run(settings),
+      maintain() {
+        workers.queryMemory.trim()
+        return maintenance.run(settings)
+      },
       async close() {
         await opened.drain()
         hive?.stop()
@@ -257,6 +262,7 @@ function newWorkers(
       sliceMs: options.sliceMs ?? sliceMs,
       blocks: options.blocks,
     },
+    collectGarbage: deps.collectGarbage,
     ...heard,
     ...(hive !== undefined && { held: hive.held, others: hive }),
   })

@@ -1,7 +1,6 @@
 // Answers questions about labels: names, values, and series.
 import type { CompiledMatcher } from '../../model/matching.ts'
 import type { JsonBytes } from '../../model/json-bytes.ts'
-import type { Labels } from '../../model/labels.ts'
 import type { Head } from './head.ts'
 import { knownLabelsMax } from './known-labels.ts'
 import { knownSelections } from './known-selections.ts'
@@ -78,10 +77,6 @@ export function labelValues(
   }
   for (const pair of pairs) values.add(head.pairs.value(pair))
   return values
-}
-
-export function seriesLabels(head: Head, selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Labels[] {
-  return Array.from(seriesInRange(head, selectors, startMs, endMs), (series) => head.labels(series))
 }
 
 /** Writes the series as JSON, at most `limit` of them (0 = all). @returns whether there were more. */

@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib'
 import protobuf from 'protobufjs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { writeFederation } from '../../../src/api/prometheus/federate.ts'
+import { federationPieces } from '../../../src/api/prometheus/federate.ts'
 import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
 import { negotiate } from '../../../protocols/exposition/metric-format.ts'
 import { jaroWinkler, scorerOf, subsequenceScore } from '../../../src/api/prometheus/search-score.ts'
@@ -14,6 +14,8 @@ import { chunkedContentType, decodeFrames } from '../../../protocols/remote/read
 import { withExternal, withoutExternal } from '../../../protocols/remote/read.ts'
 import { fakeNowMs, startRig, type Rig } from '../../support/fake-api-backend.ts'
 import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
+
+const writeFederation = (...given) => Buffer.concat([...federationPieces(...given)])
 
 let rig: Rig
 beforeAll(async () => {

@@ -1,0 +1,30 @@
+import type { Cancellation } from '../../base/cancel.ts'
+import type { Reservation } from '../../base/query-memory/reservation.ts'
+import type { ApiResponse } from '../edge/envelope.ts'
+import { byteLength } from '../edge/responder.ts'
+
+export interface ReadMemory {
+  /**
+   * Runs a read within the memory for queries. The work passes the reservation on as its signal, and may be run several times.
+   * Throws QUERY_LIMIT, with `advice` in the message, if it needs too much.
+   */
+  reserving<T>(signal: Cancellation, advice: string, work: (reservation: Reservation) => Promise<T>): Promise<T>
+}
+
+/** Smaller responses fit into the buffer of a socket. */
+const heldBytesMin = 64 << 10
+
+/** Makes a response within the memory for queries, and keeps that memory reserved until the response has been sent. */
+export function reservedResponse(
+  memory: ReadMemory,
+  signal: Cancellation,
+  advice: string,
+  respond: (reservation: Reservation) => Promise<ApiResponse>,
+): Promise<ApiResponse> {
+  return memory.reserving(signal, advice, async (reservation) => {
+    const response = await respond(reservation)
+    const { body, rest } = response
+    const isSmall = rest === undefined && (typeof body === 'string' || byteLength(body) < heldBytesMin)
+    return isSmall ? response : { ...response, hold: reservation.keepForResponse() }
+  })
+}

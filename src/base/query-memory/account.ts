@@ -1,0 +1,115 @@
+// One thread's use of the queries' memory (pool.ts). Memory that a query has dropped stays resident until V8 collects it, which V8 may put
+// off for hundreds of megabytes. So each thread also counts this garbage, and has it collected when there is too much.
+import { PromhiveError } from '../errors.ts'
+import type { MemoryPool } from './pool.ts'
+
+/** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
+const chargeBytes = 64 << 10
+/** The share of the pool that the garbage of all threads may have. Less than the minimum is never worth a collection. */
+const garbageShare = 1 / 4
+const garbageBytesMin = 8 << 20
+
+export class ThreadMemory {
+  readonly pool: MemoryPool
+  readonly #collect: (() => void) | undefined
+  #garbageBytes = 0
+
+  /** @param collect runs a full garbage collection in this thread. */
+  constructor(pool: MemoryPool, collect?: () => void) {
+    this.pool = pool
+    this.#collect = collect
+  }
+
+  /** @param slot the slot of the query's reservation; 0 for work that is not limited. */
+  open(slot: number): MemoryAccount {
+    return new MemoryAccount(this, slot)
+  }
+
+  addGarbage(bytes: number): void {
+    this.#garbageBytes += bytes
+  }
+
+  /** Collects the garbage if it exceeds this thread's share. To be called where nothing refers to it any more. */
+  limitGarbage(): void {
+    if (this.#garbageBytes < garbageBytesMin) return
+    if (this.#garbageBytes > (this.pool.limitBytes * garbageShare) / (this.pool.setup.workers + 1)) this.trim()
+  }
+
+  /** Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its memory. */
+  trim(): void {
+    if (this.#garbageBytes < garbageBytesMin) return
+    this.#garbageBytes = 0
+    this.#collect?.()
+  }
+}
+
+/** The memory of one query in one thread. */
+export class MemoryAccount {
+  readonly #thread: ThreadMemory
+  readonly #slot: number
+  #used = 0
+  #charged = 0
+
+  constructor(thread: ThreadMemory, slot: number) {
+    this.#thread = thread
+    this.#slot = slot
+  }
+
+  get usedBytes(): number {
+    return this.#used
+  }
+
+  /** To be called before memory is allocated. Throws if the pool lacks it; the query must then fail, so that it can be run again. */
+  reserve(bytes: number): void {
+    if (!this.tryReserve(bytes)) throw memoryShortage()
+  }
+
+  tryReserve(bytes: number): boolean {
+    if (!this.#cover(bytes)) return false
+    this.#used += bytes
+    return true
+  }
+
+  /** Makes sure that reservations of this size in all will succeed. Throws like `reserve`. */
+  expect(bytes: number): void {
+    if (!this.#cover(bytes)) throw memoryShortage()
+  }
+
+  #cover(bytes: number): boolean {
+    const missing = this.#used + bytes - this.#charged
+    if (missing <= 0 || this.#slot === 0) return true
+    const more = Math.ceil(missing / chargeBytes) * chargeBytes
+    if (!this.#thread.pool.charge(this.#slot, more)) return false
+    this.#charged += more
+    return true
+  }
+
+  /** Counts memory as garbage. The query may reserve its room again. */
+  release(bytes: number): void {
+    this.#used -= bytes
+    this.#thread.addGarbage(bytes)
+    this.#thread.limitGarbage()
+  }
+
+  /** Corrects the account to what the query still refers to. The rest is garbage. */
+  settle(liveBytes: number): void {
+    if (liveBytes >= this.#used) return this.reserve(liveBytes - this.#used)
+    this.release(this.#used - liveBytes)
+    const spare = Math.floor((this.#charged - liveBytes) / chargeBytes) * chargeBytes
+    if (spare > 0) {
+      this.#thread.pool.discharge(this.#slot, spare)
+      this.#charged -= spare
+    }
+  }
+
+  /** Counts all memory as garbage of this thread. The slot stays charged, because results may be on their way to another thread. */
+  close(): void {
+    this.#thread.addGarbage(this.#used)
+    this.#used = this.#charged = 0
+  }
+}
+
+/** Clients never see this error: the queue replaces it by another attempt, or by a message with the sizes. */
+export function memoryShortage(): PromhiveError {
+  return new PromhiveError('QUERY_LIMIT', 'cannot run the query: not enough memory is free')
+}

@@ -1,0 +1,157 @@
+// Counts the memory of all running queries in shared memory, so that any thread can reserve more without sending a message.
+//
+//   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ head of each worker … │ slot … ┐
+//   slot of one query             ┌ granted │ used │ wanted │ priority ┐
+//
+// A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it wanted and fails.
+// The main thread then releases all its memory, and runs it again once that much is free (actors/query/memory-queue.ts). A query never
+// waits while it holds memory, so queries cannot deadlock.
+import type { MemoryBudget } from '../memory-budget.ts'
+
+/** The order in which waiting queries get memory. `peer`: a part of a client's query that another node of the hive is running. */
+export const priorities = { rule: 0, peer: 1, client: 2 } as const
+export type Priority = (typeof priorities)[keyof typeof priorities]
+
+/** What a thread needs to open the pool. */
+export type PoolSetup = Readonly<{ buffer: SharedArrayBuffer; queryBytes: number; headBytes: number; workers: number }>
+
+/** Slots are numbered from 1. Work with slot 0 is not limited. */
+export const slotsMax = 2048
+
+const [totalCell, waitingCell, headCells] = [0, 1, 2]
+const [granted, used, wanted, priority, slotCells] = [0, 1, 2, 3, 4]
+/** The limit if there is none; sums of two such sizes fit into a cell. */
+const kibMax = 2 ** 30 - 1
+
+/** The shares of the pool that large and small queries of clients may fill. The rest is kept for rules. */
+const largeShare = 0.8
+const smallShare = 0.9
+/** A query of up to this share of the pool is small, and does not queue behind large ones. */
+const smallSize = 1 / 32
+
+export function newPoolSetup({ queryBytes, headBytes }: Pick<MemoryBudget, 'queryBytes' | 'headBytes'>, workers: number): PoolSetup {
+  return { buffer: new SharedArrayBuffer((headCells + workers + (slotsMax + 1) * slotCells) * 4), queryBytes, headBytes, workers }
+}
+
+export class MemoryPool {
+  readonly setup: PoolSetup
+  readonly #cells: Int32Array
+
+  constructor(setup: PoolSetup) {
+    this.setup = setup
+    this.#cells = new Int32Array(setup.buffer)
+  }
+
+  /** The queries' share of the budget, and half of what the heads leave unused. Only half, because heads can grow within seconds. */
+  get limitBytes(): number {
+    const { queryBytes, headBytes, workers } = this.setup
+    let unused = headBytes
+    for (let worker = 0; worker < workers; worker++) unused -= this.#bytesAt(headCells + worker)
+    return Math.min(queryBytes + Math.max(0, unused) / 2, kibMax * 1024)
+  }
+
+  /** The most that one query can get. */
+  limitOf(of: Priority): number {
+    return Math.floor((this.limitBytes * (of === priorities.rule ? 1 : largeShare)) / 1024) * 1024
+  }
+
+  get reservedBytes(): number {
+    return this.#bytesAt(totalCell)
+  }
+
+  isSmall(bytes: number): boolean {
+    return bytes <= this.limitBytes * smallSize
+  }
+
+  isOfRule(slot: number): boolean {
+    return slot > 0 && Atomics.load(this.#cells, this.#at(slot) + priority) === priorities.rule
+  }
+
+  setHeadBytes(worker: number, bytes: number): void {
+    Atomics.store(this.#cells, headCells + worker, kibOf(bytes))
+  }
+
+  /** While queries wait, small ones cannot grow large, because they would take every byte that becomes free. */
+  setWaiting(isAnyWaiting: boolean): void {
+    Atomics.store(this.#cells, waitingCell, Number(isAnyWaiting))
+  }
+
+  /** Starts to use a free slot. Returns false if the pool cannot grant that much now. */
+  open(slot: number, of: Priority, bytes: number): boolean {
+    const at = this.#at(slot)
+    this.#cells.fill(0, at, at + slotCells)
+    Atomics.store(this.#cells, at + priority, of)
+    return bytes === 0 || this.#grant(slot, kibOf(bytes), kibOf(bytes))
+  }
+
+  /** Returns the slot's grant to the pool. No thread may use the slot any more. */
+  close(slot: number): void {
+    Atomics.sub(this.#cells, totalCell, Atomics.exchange(this.#cells, this.#at(slot) + granted, 0))
+  }
+
+  /** Counts more memory as used. Returns false, and records what the query wanted in all, if the pool lacks it. */
+  charge(slot: number, bytes: number): boolean {
+    const cells = this.#cells
+    const at = this.#at(slot)
+    const kib = kibOf(bytes)
+    const before = Atomics.load(cells, at + granted)
+    const after = Atomics.add(cells, at + used, kib) + kib
+    if (after <= before) return true
+    const overtakes =
+      !this.isOfRule(slot) && Atomics.load(cells, waitingCell) === 1 && this.isSmall(before * 1024) && !this.isSmall(after * 1024)
+    if (!overtakes && this.#grant(slot, after - before, after)) return true
+    Atomics.sub(cells, at + used, kib)
+    if (after > Atomics.load(cells, at + wanted)) Atomics.store(cells, at + wanted, after)
+    return false
+  }
+
+  /** Counts memory as unused. It stays granted to the query. */
+  discharge(slot: number, bytes: number): void {
+    Atomics.sub(this.#cells, this.#at(slot) + used, kibOf(bytes))
+  }
+
+  /** Returns what is granted but not used to the pool. No other thread may use the slot meanwhile. */
+  trim(slot: number): void {
+    const at = this.#at(slot)
+    const spare = Atomics.load(this.#cells, at + granted) - Math.max(0, Atomics.load(this.#cells, at + used))
+    Atomics.sub(this.#cells, at + granted, spare)
+    Atomics.sub(this.#cells, totalCell, spare)
+  }
+
+  grantedBytes(slot: number): number {
+    return this.#bytesAt(this.#at(slot) + granted)
+  }
+
+  usedBytes(slot: number): number {
+    return this.#bytesAt(this.#at(slot) + used)
+  }
+
+  /** 0 unless a charge has failed. */
+  wantedBytes(slot: number): number {
+    return this.#bytesAt(this.#at(slot) + wanted)
+  }
+
+  #grant(slot: number, kib: number, slotKib: number): boolean {
+    const cells = this.#cells
+    const limitKib = (this.limitBytes / 1024) * (this.isOfRule(slot) ? 1 : this.isSmall(slotKib * 1024) ? smallShare : largeShare)
+    if (kib > limitKib) return false
+    if (Atomics.add(cells, totalCell, kib) + kib > limitKib) {
+      Atomics.sub(cells, totalCell, kib)
+      return false
+    }
+    Atomics.add(cells, this.#at(slot) + granted, kib)
+    return true
+  }
+
+  #at(slot: number): number {
+    return headCells + this.setup.workers + slot * slotCells
+  }
+
+  #bytesAt(cell: number): number {
+    return Atomics.load(this.#cells, cell) * 1024
+  }
+}
+
+function kibOf(bytes: number): number {
+  return Math.min(Math.ceil(bytes / 1024), kibMax)
+}

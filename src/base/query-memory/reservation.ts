@@ -1,0 +1,102 @@
+// The main thread's handle of the memory of one attempt to run a query. It is also the signal that cancels this attempt, so it reaches
+// every part that works for the query without a parameter of its own.
+import { Cancel, type Cancellation } from '../cancel.ts'
+import type { MemoryAccount, ThreadMemory } from './account.ts'
+import type { Priority } from './pool.ts'
+
+/** Keeps memory reserved while a response is sent. */
+export interface ResponseHold {
+  /** Must be called when the response has been sent or dropped. */
+  readonly release: () => void
+  /** Set by the sender. Called repeatedly while other queries wait for memory; `isUrgent` if one of them is a rule's. */
+  onPressure: ((isUrgent: boolean) => void) | null
+}
+
+export class Reservation extends Cancel {
+  /** The slot in the pool, by which other threads charge their memory to this query. */
+  readonly slot: number
+  readonly priority: Priority
+  /** Set once the query has its result, and only sends it. */
+  hold: ResponseHold | null = null
+  /** Whether the attempt was cancelled in order to be repeated. */
+  isRestarted = false
+  readonly #thread: ThreadMemory
+  #account: MemoryAccount
+  readonly #onFree: () => void
+  #holders = 0
+
+  /** @param onFree called when the last holder has released the reservation. */
+  constructor(thread: ThreadMemory, slot: number, priority: Priority, onFree: () => void) {
+    super()
+    this.slot = slot
+    this.priority = priority
+    this.#thread = thread
+    this.#account = thread.open(slot)
+    this.#onFree = onFree
+  }
+
+  /** Reserves memory for the main thread. Throws if the pool lacks it. */
+  reserve(bytes: number): void {
+    this.#account.reserve(bytes)
+  }
+
+  tryReserve(bytes: number): boolean {
+    return this.#account.tryReserve(bytes)
+  }
+
+  /**
+   * Runs work whose results go on to a thread that reserves memory for them itself. What any thread has reserved for this work then no
+   * longer counts, so that the results do not count twice.
+   */
+  async handOver<T>(work: () => Promise<T>): Promise<T> {
+    const { pool } = this.#thread
+    const before = pool.usedBytes(this.slot)
+    const outer = this.#account
+    this.#account = this.#thread.open(this.slot)
+    try {
+      const results = await work()
+      pool.discharge(this.slot, pool.usedBytes(this.slot) - before)
+      return results
+    } finally {
+      this.#account.close()
+      this.#account = outer
+    }
+  }
+
+  /** Keeps the memory reserved until the returned function is called, which may be done more than once. */
+  retain(): () => void {
+    let isHeld = true
+    this.#holders++
+    return () => {
+      if (!isHeld) return
+      isHeld = false
+      if (--this.#holders > 0) return
+      this.#account.close()
+      this.#onFree()
+    }
+  }
+
+  /** Keeps the memory that is in use for the response. Releasing the hold cancels what still works for the query. */
+  keepForResponse(): ResponseHold {
+    const release = this.retain()
+    this.#thread.pool.trim(this.slot)
+    return (this.hold = {
+      onPressure: null,
+      release: () => {
+        this.cancel()
+        release()
+      },
+    })
+  }
+
+  /** Cancels this attempt, and has the query run again later. */
+  restart(): void {
+    this.isRestarted = true
+    this.cancel()
+  }
+}
+
+/** The reservation of the query that a signal belongs to; null for work that has none. */
+export function reservationOf(signal: Cancellation | undefined): Reservation | null {
+  return signal instanceof Reservation ? signal : null
+}

@@ -1,0 +1,16 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+let collect: (() => void) | undefined
+
+/** Runs a full garbage collection in this thread. It takes some milliseconds for each ten megabytes of living objects. */
+export function collectGarbage(): void {
+  if (collect === undefined) {
+    // The flag is taken back at once, because V8 accepts compiled code only with the flags that it was compiled with. Flags apply to all
+    // threads, so another thread may take it back too early: then the next call tries again.
+    setFlagsFromString('--expose-gc')
+    collect = runInNewContext('globalThis.gc') as (() => void) | undefined
+    setFlagsFromString('--no-expose-gc')
+  }
+  collect?.()
+}

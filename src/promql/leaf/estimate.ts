@@ -1,0 +1,36 @@
+// Estimates the size of a large leaf's result from a few of its series. The query can then reserve all of its memory at once, and wait or
+// fail before it has done the work. The number of selected series alone says little, because many may have no samples in the range.
+import type { SeriesSet } from '../../model/samples.ts'
+import { LiveMemory } from '../memory.ts'
+import type { Steps } from '../steps.ts'
+import type { LeafResult } from './leaf-result.ts'
+
+export type LeafEstimate = Readonly<{ rows: number; bytes: number }>
+
+/** Fewer series are read without an estimate. */
+const seriesMin = 256
+/** One in 16 series is probed, up to this number. */
+const probesMax = 128
+/** If fewer probes give a row, the estimate would be too uncertain to refuse a query by it: the result starts small and grows. */
+const hitsMin = 8
+
+/** Returns null for few series. @param run runs the leaf on other series, and keeps their rows. */
+export function* estimateSteps(set: SeriesSet, run: (probes: SeriesSet) => Steps<LeafResult>): Steps<LeafEstimate | null> {
+  if (set.length < seriesMin) return null
+  const length = Math.min(probesMax, set.length >> 4)
+  // Multiples of the golden ratio are evenly spread, and do not fall in step with a pattern in the series as equal distances can
+  const indexOf = (probe: number): number => Math.floor(((probe * 0.6180339887498949) % 1) * set.length)
+  const result = yield* run({
+    length,
+    labels: (probe) => set.labels(indexOf(probe)),
+    read: (probe, into) => set.read(indexOf(probe), into),
+  })
+  const hits = (result.raw ?? result.vector!).length
+  if (hits < hitsMin) return { rows: hitsMin, bytes: 0 }
+  const memory = new LiveMemory()
+  const { vector } = result
+  memory.addLeaf({ ...result, vector: vector && { ...vector, values: vector.values.subarray(0, hits * vector.steps) } })
+  // A margin, because a vector that turns out too small has to be copied
+  const rows = Math.min(set.length, Math.ceil((set.length * hits * 1.125) / length))
+  return { rows, bytes: (memory.bytes * rows) / hits }
+}

@@ -1,0 +1,34 @@
+// What a leaf returns: plain data, which may be sent to other threads and nodes.
+import type { Histogram } from '../../model/histogram.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { PartialAggregate } from '../aggregation.ts'
+import type { Annotation } from '../annotations.ts'
+import type { Vector } from '../vector.ts'
+
+/** One series of a range vector. Floats and histograms are separate, and both sorted by time. */
+export type RawSeries = {
+  labels: Labels
+  times: Float64Array
+  values: Float64Array
+  histogramTimes: Float64Array
+  histograms: Histogram[]
+}
+
+export type LeafStats = {
+  samples: Float64Array
+  read: Float64Array
+  peak: number
+  /** Number of series that the selector found. */
+  series: number
+}
+
+export type LeafResult = {
+  /** The series; null unless the leaf is asked for them. */
+  vector: Vector | null
+  /** For each aggregation of the leaf, a partial result of sum, avg, … or the series that topk and bottomk keep. */
+  parts: (PartialAggregate | null)[]
+  kept: (Vector | null)[]
+  raw: RawSeries[] | null
+  annotations: readonly Annotation[]
+  stats: LeafStats
+}

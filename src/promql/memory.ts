@@ -1,0 +1,62 @@
+// Estimates the memory of the engine's values, for the query's reservation (src/base/query-memory/).
+import { copiedBytes, labelSetBytes, listBytes } from '../base/query-memory/estimate.ts'
+import type { Histogram } from '../model/histogram.ts'
+import type { Labels } from '../model/labels.ts'
+import type { PartialAggregate } from './aggregation.ts'
+import type { LeafResult, RawSeries } from './leaf/leaf-result.ts'
+import { cellBytes, type HistogramRow, type Vector } from './vector.ts'
+
+/** Adds up the memory of values. Vectors may share their columns or labels, which then count once. */
+export class LiveMemory {
+  bytes = 0
+  readonly #seen = new Set<object>()
+
+  addVector({ values, labels, histograms }: Vector): void {
+    if (this.#isNew(values)) this.bytes += values.length * cellBytes
+    if (histograms !== null && this.#isNew(histograms)) this.bytes += listBytes(histograms, histogramRowBytes)
+    this.#addLabels(labels)
+  }
+
+  addRaw(series: readonly RawSeries[]): void {
+    if (this.#isNew(series)) this.bytes += listBytes(series, rawSeriesBytes)
+  }
+
+  addLeaf({ vector, kept, parts, raw }: LeafResult): void {
+    for (const one of [vector, ...kept]) if (one !== null) this.addVector(one)
+    for (const part of parts) if (part !== null) this.#addPart(part)
+    if (raw !== null) this.addRaw(raw)
+  }
+
+  #addPart({ labels, state, sum, rest, count, mean, histograms }: PartialAggregate): void {
+    for (const column of [state, sum, rest, count, mean]) this.bytes += column.byteLength
+    if (histograms !== null) this.bytes += copiedBytes(histograms)
+    this.#addLabels(labels)
+  }
+
+  #addLabels(labels: readonly Labels[]): void {
+    if (this.#isNew(labels)) this.bytes += listBytes(labels, labelSetBytes)
+  }
+
+  #isNew(value: object): boolean {
+    return this.#seen.size < this.#seen.add(value).size
+  }
+}
+
+export function rawSeriesBytes({ labels, times, histograms }: RawSeries): number {
+  return 700 + labelSetBytes(labels) + times.length * 16 + histogramRowBytes(histograms)
+}
+
+/** Steps within the lookback of one sample share its histogram. */
+export function histogramRowBytes(row: HistogramRow | null): number {
+  let bytes = 0
+  let previous: Histogram | undefined
+  for (const histogram of row ?? []) {
+    bytes += histogram === undefined || histogram === previous ? 8 : 8 + histogramBytes(histogram)
+    previous = histogram
+  }
+  return bytes
+}
+
+function histogramBytes({ positiveBuckets, negativeBuckets }: Histogram): number {
+  return 600 + positiveBuckets.byteLength + negativeBuckets.byteLength
+}
