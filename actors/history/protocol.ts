@@ -27,7 +27,7 @@ export type HistoryCalls = Readonly<{
   /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
   drop: [null, null]
   /** Merges blocks in the bucket, if this is enabled. */
-  compact: [null, null]
+  compact: [null, boolean]
   status: [null, HistoryStatus]
   overview: [null, HistoryOverview]
   close: [null, null]

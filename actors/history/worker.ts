@@ -29,7 +29,7 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
     upload: async () => (await history.upload(), null),
     ship: async (window) => (await history.ship(window), null),
     drop: async () => (await history.drop(), null),
-    compact: async () => (await history.compact(), null),
+    compact: () => history.compact(),
     status: () => history.status(),
     overview: () => history.overview(),
     close: async () => (await history.close(), null),

@@ -10,8 +10,12 @@ export const historyFlagTable = onlyIn('server', {
   'history.cache-size': size('10GB', 'Maximum disk space for caching data of the bucket.'),
   'history.compact': choice(
     { initial: 'auto', values: ['auto', 'on', 'off'] },
-    'Merge this server’s blocks in the bucket, up to two weeks each, and downsample them. auto: unless another compactor does so.',
+    'Merge blocks in the bucket, up to two weeks each, and downsample them. auto: those of this server, unless another compactor does so. on: those of all servers.',
   ),
+  'history.delete-other-servers': bool(
+    'With --history.compact=on, apply --retention.resolution-* and --compact.enable-vertical-compaction to the blocks of other servers too.',
+  ),
+  'delete-delay': duration('48h', 'How long blocks that are marked for deletion stay in the bucket.'),
   'compact.enable-vertical-compaction': bool('Merge blocks in the bucket whose times overlap. This cannot be undone.'),
   'retention.resolution-raw': duration('0d', 'How long to keep samples in the bucket. 0d: forever.'),
   'retention.resolution-5m': duration('0d', 'How long to keep points of 5 minutes in the bucket. 0d: forever.'),

@@ -15,8 +15,9 @@ import { inParallel } from './in-parallel.ts'
 /**
  * Blocks that are marked for deletion are read for another day: by then,
  * all servers have listed the bucket again and know the blocks that replace them.
+ * With a short delete delay, they are read for half of it.
  */
-const readAfterMarkMs = 24 * 3_600_000
+const readAfterMarkMsMax = 24 * 3_600_000
 const descriptionsAtOnce = 32
 
 export const marks = {
@@ -46,13 +47,15 @@ export const emptyCatalog: Catalog = { entries: [], blocks: [], partial: [], hal
 export class CatalogReader {
   readonly #bucket: Bucket
   readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #readAfterMarkMs: number
   #known = new Map<string, KnownBlock>()
   /** Number of descriptions read since the start. */
   fetched = 0
-  /** When blocks were marked; a mark is written once. */
+  /** When blocks were marked. A mark is read once while it is listed. */
   readonly #marked = new Map<string, number>()
 
-  constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>) {
+  constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity) {
+    this.#readAfterMarkMs = Math.min(readAfterMarkMsMax, deleteDelayMs / 2)
     this.#bucket = bucket
     this.#clock = clock
   }
@@ -95,6 +98,7 @@ export class CatalogReader {
     })
     this.#known = known
     const marked = whole.filter(([ulid, files]) => known.has(ulid) && files.marks.has(marks.deletion))
+    for (const ulid of this.#marked.keys()) if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#marked.delete(ulid)
     await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid, signal))
     const entries = whole
       .filter(([ulid]) => known.has(ulid))
@@ -104,20 +108,26 @@ export class CatalogReader {
       })
       .sort((a, b) => a.block.minTime - b.block.minTime || (a.block.ulid < b.block.ulid ? -1 : 1))
     const nowMs = this.#clock.nowMs()
-    const counting = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < readAfterMarkMs)
+    const counting = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < this.#readAfterMarkMs)
     return { entries, blocks: withoutDuplicates(counting.map(({ block }) => block)), partial, halfRemoved, problems: problems.sort() }
   }
 
   async #readMark(ulid: string, signal?: Cancellation): Promise<void> {
     if (this.#marked.has(ulid)) return
-    try {
-      const mark: unknown = JSON.parse(utf8Text(await this.#bucket.get(`${ulid}/${marks.deletion}`, undefined, signal)))
-      const seconds = (mark as { deletion_time?: unknown } | null)?.deletion_time
-      if (typeof seconds === 'number') this.#marked.set(ulid, seconds * 1000)
-    } catch (thrown) {
-      // a mark that cannot be understood marks nothing, as in Thanos
-      if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND')) throw thrown
-    }
+    const markedMs = await readDeletionMark(this.#bucket, ulid, signal)
+    if (markedMs !== null) this.#marked.set(ulid, markedMs)
+  }
+}
+
+/** When a block was marked for deletion; null if it is not. A mark that cannot be understood marks nothing, as in Thanos. */
+export async function readDeletionMark(bucket: Bucket, ulid: string, signal?: Cancellation): Promise<number | null> {
+  try {
+    const mark: unknown = JSON.parse(utf8Text(await bucket.get(`${ulid}/${marks.deletion}`, undefined, signal)))
+    const seconds = (mark as { deletion_time?: unknown } | null)?.deletion_time
+    return typeof seconds === 'number' ? seconds * 1000 : null
+  } catch (thrown) {
+    if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND')) throw thrown
+    return null
   }
 }
 

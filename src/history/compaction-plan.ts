@@ -16,33 +16,47 @@ const runsAfterBlockMs = 48 * hourMs
 /** Blocks of one resolution that become one block. If its resolution is coarser, there is a single old block. */
 export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number }>
 
-/** The blocks with exactly these labels, among those that queries read. */
-export function ownEntries({ entries, blocks }: Catalog, labels: Labels): CatalogEntry[] {
-  const key = labelsKey(labels)
+/** The blocks with one set of external labels, by start: `all` of them, and those that queries `read`. */
+export type BlockGroup = Readonly<{ labels: Labels; isOwn: boolean; all: readonly CatalogEntry[]; read: readonly CatalogEntry[] }>
+
+/** The blocks of this server, then those of each other one. Blocks without labels are left out, because Thanos could not read new ones. */
+export function blockGroups({ entries, blocks }: Catalog, own: Labels): BlockGroup[] {
   const read = new Set(blocks)
-  return entries.filter(({ block }) => read.has(block) && labelsKey(block.labels) === key)
+  const ownKey = labelsKey(own)
+  return Array.from(
+    Map.groupBy(entries, ({ block }) => labelsKey(block.labels)),
+    ([key, all]) => ({
+      labels: all[0]!.block.labels,
+      isOwn: key === ownKey,
+      all,
+      read: all.filter(({ block }) => read.has(block)),
+    }),
+  )
+    .filter(({ labels, isOwn }) => isOwn || labels.length > 0)
+    .sort((a, b) => Number(b.isOwn) - Number(a.isOwn))
 }
 
 /** All jobs that are due, the most urgent first: blocks are merged as far as possible before they are downsampled. @param own by start. */
 export function* dueJobs(own: readonly CatalogEntry[], resolutions: Resolutions, mergesOverlapping: boolean): Generator<CompactionJob> {
   for (const resolutionMs of Object.values(resolutionsMs)) {
     const group = own.filter(({ block }) => block.resolutionMs === resolutionMs)
-    for (const parents of dueMerges(group, mergesOverlapping && resolutionMs === resolutionsMs.raw)) yield { parents, resolutionMs }
+    for (const parents of dueMerges(group, mergesOverlapping && resolutionMs === resolutionsMs.raw, resolutions.endedMs))
+      yield { parents, resolutionMs }
   }
   for (const { entry, resolutionMs } of resolutions.due()) yield { parents: [entry], resolutionMs }
 }
 
 /** @param group blocks of one resolution, by start. */
-function* dueMerges(group: readonly CatalogEntry[], mergesOverlapping: boolean): Generator<CatalogEntry[]> {
+function* dueMerges(group: readonly CatalogEntry[], mergesOverlapping: boolean, endedMs: number): Generator<CatalogEntry[]> {
   const runs = overlappingRuns(group)
   if (mergesOverlapping) yield* runs
   const alone = new Set(runs.flat())
-  const newestMs = group.at(-1)?.block.minTime ?? -Infinity
+  const newestMs = Math.max(endedMs, group.at(-1)?.block.minTime ?? -Infinity)
   for (const rangeMs of rangesMs) {
     const windows = Map.groupBy(group, ({ block }) => Math.floor(block.minTime / rangeMs) * rangeMs)
     for (const [startMs, inWindow] of windows) {
       const endMs = startMs + rangeMs
-      // a range is complete when there is a newer block behind it
+      // a range is complete when there is a newer block behind it, or none is expected any more
       if (endMs > newestMs) continue
       let run: CatalogEntry[] = []
       for (const entry of inWindow) {

@@ -33,7 +33,7 @@ export type CompactorDependencies = Readonly<{
   logger: Logger
   /** Directory for downloaded and merged blocks, emptied before and after each run. */
   directory: string
-  /** In a hive, which may compact the same blocks twice: the name of this node. */
+  /** Distinguishes this compactor from others that may compact the same blocks, such as the nodes of a hive. */
   node?: string
 }>
 

@@ -112,7 +112,7 @@ export class History {
     this.#options = options
     this.#deps = deps
     this.#bucket = new GuardedBucket(deps.bucket, clock)
-    this.#catalogs = new CatalogReader(this.#bucket, clock)
+    this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs)
     this.#catalogs.remember(readCatalog(disk, this.#catalogFile))
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity

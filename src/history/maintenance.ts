@@ -1,13 +1,21 @@
-// Maintains this server's part of the bucket, one job at a time: merges blocks, downsamples them,
-// and removes those that are covered or too old.
+// Maintains this server's part of the bucket, or all of it, one job at a time: merges blocks, downsamples them, and removes those that are
+// covered or too old. Samples of other servers are deleted only with a setting of its own.
 //
 // A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are
 // marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses everything.
 import { messageOf } from '../base/errors.ts'
-import { printLabels, type Labels } from '../model/labels.ts'
+import { labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
-import { cleanUp, markExpired, markForDeletion, markForNoCompaction, markForNoDownsampling } from './blocks/marks.ts'
-import { blockOfOtherCompactor, dueJobs, overlappingRuns, ownEntries, type CompactionJob } from './compaction-plan.ts'
+import {
+  abandonedAfterMs,
+  cleanUp,
+  defaultDeleteDelayMs,
+  markExpired,
+  markForDeletion,
+  markForNoCompaction,
+  markForNoDownsampling,
+} from './blocks/marks.ts'
+import { blockGroups, blockOfOtherCompactor, dueJobs, overlappingRuns, type BlockGroup, type CompactionJob } from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
 import { overlaps } from './overview.ts'
 import { removeBlock } from './blocks/remove.ts'
@@ -15,19 +23,26 @@ import { keepAll, Resolutions, type HistoryRetention } from './downsampling/reso
 
 const restMs = 3_600_000
 const triesMax = 3
-/** The same time as in Thanos. */
-const abandonedAfterMs = 48 * 3_600_000
+/**
+ * A range of another server is complete this long after its end, even without a newer block. Otherwise the last blocks of a retired server
+ * would never be downsampled, and so retention would never remove them.
+ */
+const retiredAfterMs = 48 * 3_600_000
 
 export type MaintenanceOptions = Readonly<{
-  /** `auto`: not while another compactor makes blocks of this server's samples. */
+  /** `auto`: the blocks of this server, unless another compactor makes blocks of its samples. `on`: the blocks of all servers. */
   compacts: 'auto' | 'on' | 'off'
   /** Default: forever. */
   retention?: HistoryRetention
   /** Whether blocks of the same time are merged, which cannot be undone. Default: false. */
   mergesOverlapping?: boolean
+  /** Whether `retention` and `mergesOverlapping` also apply to other servers. Default: false. */
+  deletesOthers?: boolean
+  /** How long marked blocks stay. Default: two days. */
+  deleteDelayMs?: number
 }>
 
-/** Why blocks of this server stay as they are. */
+/** Why maintained blocks stay as they are. */
 export type HaltedBlocks = Readonly<{ overlapping: number; marked: number }>
 
 export class Maintenance {
@@ -56,7 +71,7 @@ export class Maintenance {
   async run(catalog: Catalog, labels: Labels): Promise<boolean> {
     if (this.#options.compacts === 'off') return false
     const { clock, logger } = this.#deps
-    const problems = [...this.problems(catalog, labels), ...overlaps(ownEntries(catalog, labels).map(({ block }) => block))]
+    const problems = [...this.problems(catalog, labels), ...overlaps(this.#readEntries(catalog, labels).map(({ block }) => block))]
     for (const problem of problems) if (!this.#told.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
     this.#told = new Set(problems)
     if (clock.monotonicMs() < this.#restsUntilMs || this.#otherCompactor(catalog, labels) !== null) return false
@@ -72,20 +87,37 @@ export class Maintenance {
   }
 
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
-    const { clock } = this.#deps
-    await cleanUp(catalog, labels, this.#deps)
+    const { bucket, clock } = this.#deps
+    const { retention = keepAll, deleteDelayMs = defaultDeleteDelayMs, mergesOverlapping = false, deletesOthers = false } = this.#options
+    for (const ulid of catalog.halfRemoved) await removeBlock(bucket, ulid)
     await this.#removeAbandoned(catalog)
-    const own = ownEntries(catalog, labels)
-    const staying = own.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
-    const resolutions = new Resolutions(staying, this.#options.retention ?? keepAll, clock.nowMs())
-    await markExpired(resolutions, this.#deps)
-    for (const job of dueJobs(own, resolutions, this.#options.mergesOverlapping === true)) {
-      if (job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))) continue
-      if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, labels)
-      // smaller blocks may still fit
-      this.#rest(job, `too little space is free in ${this.#deps.directory}`)
+    const nowMs = clock.nowMs()
+    const planned: [BlockGroup, Iterable<CompactionJob>][] = []
+    for (const group of this.#groups(catalog, labels)) {
+      await cleanUp(group.all, deleteDelayMs, this.#deps)
+      const mayDelete = group.isOwn || deletesOthers
+      const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
+      const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, group.isOwn ? -Infinity : nowMs - retiredAfterMs)
+      await markExpired(resolutions, this.#deps)
+      planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
     }
+    for (const [group, jobs] of planned)
+      for (const job of jobs) {
+        if (job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))) continue
+        if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels)
+        // smaller blocks may still fit
+        this.#rest(job, `too little space is free in ${this.#deps.directory}`)
+      }
     return false
+  }
+
+  /** The blocks that this server maintains. */
+  #groups(catalog: Catalog, labels: Labels): BlockGroup[] {
+    return blockGroups(catalog, labels).filter(({ isOwn }) => isOwn || this.#options.compacts === 'on')
+  }
+
+  #readEntries(catalog: Catalog, labels: Labels): CatalogEntry[] {
+    return this.#groups(catalog, labels).flatMap(({ read }) => read)
   }
 
   /** Removes incomplete uploads of servers that have not continued them. */
@@ -100,8 +132,10 @@ export class Maintenance {
     }
   }
 
-  async #carryOut(job: CompactionJob, labels: Labels): Promise<boolean> {
-    const result = await compactHistory(job, labels, this.#deps)
+  async #carryOut(job: CompactionJob, { labels, isOwn }: BlockGroup, own: Labels): Promise<boolean> {
+    // another server may be merging its blocks at the same time, and two writers must never use one name
+    const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(own)} ${this.#deps.node ?? ''}` }
+    const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
       this.done++
       return true
@@ -141,11 +175,11 @@ export class Maintenance {
     for (const { block } of parents) this.#resting.set(block.ulid, { untilMs, why })
   }
 
-  /** Blocks of this server that are not merged or downsampled until a user has handled their marks. */
+  /** Maintained blocks that are not merged or downsampled until a user has handled their marks. */
   halted(catalog: Catalog, labels: Labels): HaltedBlocks {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
-    const own = ownEntries(catalog, labels)
-    const groups = Map.groupBy(own, ({ block }) => block.resolutionMs)
+    const own = this.#readEntries(catalog, labels)
+    const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(block.labels)}`)
     const overlapping = [...groups.values()].flatMap((group) => overlappingRuns(group).flat())
     return { overlapping: overlapping.length, marked: own.filter(isMarked).length }
   }
@@ -160,7 +194,7 @@ export class Maintenance {
         : [
             `${other.block.ulid} was made by another compactor: this server leaves ${printLabels(labels)} to that one until it has made no block for two days`,
           ]
-    const own = ownEntries(catalog, labels)
+    const own = this.#readEntries(catalog, labels)
     const marked = own.filter(isMarked)
     const nowMs = this.#deps.clock.monotonicMs()
     const resting = own.flatMap(({ block }) => {

@@ -23,6 +23,14 @@ describe.skipIf(minioMissing !== '')(`minio${minioMissing === '' ? '' : ` (${min
     return bucketOf(yaml, testPorts(nodeClock(), simulatedDisk(seededRng(1)), http))
   }
   bucketConformance('minio', open, 1_005)
+
+  it('lists when objects were written', async () => {
+    const bucket = await open()
+    await bucket.put('dated', uploadOf(Uint8Array.of(1)))
+    const [[{ modifiedMs }]] = await Array.fromAsync(bucket.list('dated'))
+    expect(Math.abs(modifiedMs - Date.now())).toBeLessThan(600_000)
+    await bucket.close()
+  })
 })
 
 describe.skipIf(minioMissing !== '')(`minio in another region, with TLS${minioMissing === '' ? '' : ` (${minioMissing})`}`, () => {

@@ -1,4 +1,5 @@
 // Thanos reads the blocks that Promhive uploads, merges and downsamples, and gives the same answers.
+import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -17,7 +18,7 @@ import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
 import { encodeChunks } from '../../src/tsdb/chunks/encode.ts'
 import { HistoryWorld, hour } from '../support/buckets/history.ts'
 import { freePort, temporaryDirectory } from '../support/processes.ts'
-import { ServerHome, type Server } from '../support/server.ts'
+import { node, program, ServerHome, type Server } from '../support/server.ts'
 import { runThanos, startThanos, thanosMissing, type Thanos } from '../support/buckets/thanos.ts'
 import type { Sample } from '../support/tsdb/blocks.ts'
 
@@ -132,6 +133,31 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     },
     120_000,
   )
+
+  it('and Promhive act on the marks of each other', async () => {
+    const { bucket, config } = newBucket('marks')
+    await fill(bucket)
+    const flag = `--objstore.config-file=${config}`
+    const ownTool = (...args: string[]) => execFileSync(node, [program, 'tool', 'bucket', ...args, flag], { encoding: 'utf8' })
+    const names = ownTool('ls').trim().split('\n')
+    const mark = (day: number, marker: string) => ['mark', `--id=${names[day]}`, `--marker=${marker}-mark.json`, '--details=a test']
+    ownTool(...mark(31, 'deletion'))
+    await runThanos('tools', 'bucket', 'cleanup', flag)
+    expect(ownTool('ls')).toContain(names[31])
+    await runThanos('tools', 'bucket', 'cleanup', flag, '--delete-delay=0s')
+    expect(ownTool('ls')).not.toContain(names[31])
+    await runThanos('tools', 'bucket', ...mark(30, 'deletion'), flag)
+    expect(ownTool('cleanup')).toContain(`${names[30]}: marked for deletion, stays until`)
+    expect(ownTool('cleanup', '--delete-delay=0s')).toContain(`${names[30]}: marked for deletion, removed`)
+
+    const compactFlags = [flag, `--data-dir=${join(path, 'compact marks')}`, `--http-address=127.0.0.1:${await freePort()}`]
+    ownTool(...mark(0, 'no-compact'))
+    await runThanos('compact', ...compactFlags, '--downsampling.disable', '--delete-delay=0s')
+    expect(await blocksIn(bucket)).toEqual(expect.arrayContaining(['0m 0-1', '0m 1-14', '0m 14-28']))
+    ownTool('mark', `--id=${ownTool('ls').split('\n')[1]}`, '--marker=no-downsample-mark.json', '--details=a test')
+    await runThanos('compact', ...compactFlags)
+    expect((await blocksIn(bucket)).filter((block) => block.startsWith('5m'))).toEqual(['5m 14-28'])
+  }, 240_000)
 
   type Answer = Readonly<{ data: { result: { metric: Record<string, string>; values: [number, string][] }[] } }>
   const ask = async (url: string, query: string, stepMs: number): Promise<Record<string, number[]>> => {

@@ -16,6 +16,7 @@ import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { exitCodes } from './check/io.ts'
 import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
+import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
 import { clusterCommands } from './cluster.ts'
 import type { QueryFormat, QueryRequest } from './query.ts'
 import { bucketPorts, discoveryPorts, newUlid, progressOf, sleep, textFile, toolIo, toolPorts, type ToolIo } from './tool-io.ts'
@@ -105,7 +106,7 @@ function commands(io: ToolIo, ended: (code: number) => void): Command {
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)
   tsdbCommands(group(program, 'tsdb', 'Inspects and fills data directories.'), verb, group, features, io)
-  bucketCommands(group(program, 'bucket', 'Inspects a bucket with Thanos blocks.'), verb, io)
+  bucketCommands(group(program, 'bucket', 'Inspects and cleans a bucket with Thanos blocks.'), verb, io)
   promqlCommands(group(program, 'promql', 'Formats and edits PromQL (needs --experimental).'), verb, group, features, program, io)
   return program
 }
@@ -292,6 +293,22 @@ function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
   bucketVerb('verify', 'Reads the index of each block, and lists damaged and overlapping blocks.', async ({ of, ports, bucket: opened, catalog }, { chunks }: { chunks: boolean }) =>
     of.verifyBucket(opened, catalog, chunks, ports, ports.temporary, io.print),
   ).option('--chunks', 'also read all chunks', false) // prettier-ignore
+  bucketVerb('mark', 'Marks blocks for deletion, or excludes them from compaction or downsampling.', async ({ ports, bucket: opened }, flags: MarkFlags) =>
+    (await import('./bucket-cleanup.ts')).markBlocks(opened, flags, ports.clock.nowMs(), io.print),
+  ) // prettier-ignore
+    .requiredOption('--id <ulid>', 'a block; may be repeated', (id: string, before?: string[]) => [...(before ?? []), id])
+    .addOption(
+      new Option('--marker <file>', 'the mark')
+        .choices(['deletion-mark.json', 'no-compact-mark.json', 'no-downsample-mark.json'])
+        .makeOptionMandatory(),
+    )
+    .option('--details <text>', 'the reason, which is stored in the mark', '')
+    .option('--remove', 'remove the mark instead', false)
+  bucketVerb('cleanup', 'Removes marked blocks of all servers, and abandoned uploads.', async ({ ports, bucket: opened }, flags: CleanupFlags) =>
+    (await import('./bucket-cleanup.ts')).cleanBucket(opened, flags, ports.clock.nowMs(), io.print),
+  ) // prettier-ignore
+    .addOption(new Option('--delete-delay <duration>', 'how long marked blocks stay').argParser(readDuration).default(172_800_000, '48h'))
+    .option('--dry-run', 'only print what would be removed', false)
 }
 
 function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => PromqlFeatures, io: ToolIo): void {

@@ -2,44 +2,45 @@
 // Source: thanos pkg/block/metadata/markers.go, pkg/block/block.go.
 import { utf8Bytes } from '../../base/bytes.ts'
 import type { Logger } from '../../base/logger.ts'
-import { labelsKey, type Labels } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { uploadOf, type Bucket } from '../buckets/bucket.ts'
-import { marks, type Catalog } from '../catalog.ts'
+import { marks, readDeletionMark, type CatalogEntry } from '../catalog.ts'
 import { withoutDuplicates } from '../duplicates.ts'
 import { removeBlock } from './remove.ts'
 import type { Resolutions } from '../downsampling/resolutions.ts'
 
-/** Marked blocks are kept for this time, because servers with an old list of the bucket still read them. */
-const deletedAfterMs = 48 * 3_600_000
+/** By default, marked blocks are kept as long as in Thanos, because servers with an old list of the bucket still read them. */
+export const defaultDeleteDelayMs = 48 * 3_600_000
+/** An upload that has not been completed in this time never will be. The same time as in Thanos. */
+export const abandonedAfterMs = 48 * 3_600_000
 
 export type MarkingDependencies = Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
 
-/** Marks blocks of this server that larger ones cover, and removes those that were marked two days ago. */
+/** Marks those of the blocks that larger ones cover, and removes those whose delete delay is over. */
 export async function cleanUp(
-  { entries, halfRemoved }: Catalog,
-  labels: Labels,
+  entries: readonly CatalogEntry[],
+  deleteDelayMs: number,
   { bucket, clock, logger }: MarkingDependencies,
 ): Promise<void> {
-  for (const ulid of halfRemoved) await removeBlock(bucket, ulid)
-  const own = entries.filter(({ block }) => labelsKey(block.labels) === labelsKey(labels))
   // a block that is itself marked for deletion cannot replace others
-  const staying = own.filter(({ markedForDeletionMs }) => markedForDeletionMs === null).map(({ block }) => block)
+  const staying = entries.filter(({ markedForDeletionMs }) => markedForDeletionMs === null).map(({ block }) => block)
   const needed = new Set(withoutDuplicates(staying))
   const nowMs = clock.nowMs()
-  for (const { block, markedForDeletionMs } of own) {
+  const isDue = (markedMs: number | null): boolean => markedMs !== null && nowMs - markedMs > deleteDelayMs
+  for (const { block, markedForDeletionMs } of entries) {
     if (needed.has(block)) continue
     const { ulid } = block
     if (markedForDeletionMs === null) {
       await markForDeletion(bucket, ulid, 'a larger block has its samples', nowMs)
-    } else if (nowMs - markedForDeletionMs > deletedAfterMs) {
+    } else if (isDue(markedForDeletionMs) && isDue(await readDeletionMark(bucket, ulid))) {
+      // the mark is read again, because a user may have removed or renewed it since the bucket was listed
       await removeBlock(bucket, ulid)
       logger.info({ ulid }, 'a marked block is removed from the bucket')
     }
   }
 }
 
-/** Marks blocks of this server that are older than the retention of their resolution. */
+/** Marks the blocks that are older than the retention of their resolution. */
 export async function markExpired(resolutions: Resolutions, { bucket, clock, logger }: MarkingDependencies): Promise<void> {
   for (const { block } of resolutions.expired()) {
     await markForDeletion(bucket, block.ulid, 'older than its resolution is kept', clock.nowMs())

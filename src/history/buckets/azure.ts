@@ -52,6 +52,7 @@ export class AzureBucket implements Bucket {
           .map((blob) => ({
             key: blob.get('Name').text.slice(this.#prefix.length),
             sizeBytes: Number(blob.get('Properties', 'Content-Length').text),
+            modifiedMs: Date.parse(blob.get('Properties', 'Last-Modified').text),
           }))
       )
       marker = result.get('NextMarker').text

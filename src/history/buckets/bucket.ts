@@ -2,7 +2,8 @@
 // azure.ts.
 import type { Cancellation } from '../../base/cancel.ts'
 
-export type BucketObject = Readonly<{ key: string; sizeBytes: number }>
+/** `modifiedMs`: when the object was written, by the bucket's clock; NaN or missing if the bucket does not say. */
+export type BucketObject = Readonly<{ key: string; sizeBytes: number; modifiedMs?: number }>
 export type ByteRange = Readonly<{ offset: number; length: number }>
 
 /** Content of an upload. Any part can be read again when a request is repeated. */

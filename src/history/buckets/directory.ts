@@ -92,14 +92,14 @@ export class DirectoryBucket implements Bucket {
     for (const name of this.#disk.list(`${this.name}/${directory}`)) {
       const path = directory + name
       if (name.endsWith(draftSuffix) || !isWanted(path)) continue
-      const { isDirectory, sizeBytes } = this.#disk.stat(`${this.name}/${path}`)
-      found.push({ key: isDirectory ? `${path}/` : path, sizeBytes, isDirectory })
+      const { isDirectory, sizeBytes, modifiedMs } = this.#disk.stat(`${this.name}/${path}`)
+      found.push({ key: isDirectory ? `${path}/` : path, sizeBytes, modifiedMs, isDirectory })
     }
     // sorted by the whole key, because a slash sorts after some characters that names may have
     found.sort((a, b) => compareText(a.key, b.key))
-    for (const { key, sizeBytes, isDirectory } of found) {
-      if (isDirectory) yield* this.#below(key, prefix)
-      else if (key.startsWith(prefix)) yield { key, sizeBytes }
+    for (const { isDirectory, ...object } of found) {
+      if (isDirectory) yield* this.#below(object.key, prefix)
+      else if (object.key.startsWith(prefix)) yield object
     }
   }
 

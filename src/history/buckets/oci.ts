@@ -27,7 +27,10 @@ import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 /** Oracle refuses signatures whose time is five minutes off. */
 const skewMsMin = 2 * 60_000
 
-type Listed = Readonly<{ objects?: readonly Readonly<{ name: string; size?: number }>[]; nextStartWith?: string | null }>
+type Listed = Readonly<{
+  objects?: readonly Readonly<{ name: string; size?: number; timeModified?: string }>[]
+  nextStartWith?: string | null
+}>
 
 export class OciBucket implements Bucket {
   readonly name: string
@@ -57,9 +60,13 @@ export class OciBucket implements Bucket {
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     let start = ''
     do {
-      const query = { prefix: this.#prefix + prefix, fields: 'name,size', limit: '1000', ...(start !== '' && { start }) }
+      const query = { prefix: this.#prefix + prefix, fields: 'name,size,timeModified', limit: '1000', ...(start !== '' && { start }) }
       const { objects = [], nextStartWith } = await this.#json<Listed>('list', { method: 'GET', key: '', query, signal })
-      yield objects.map(({ name, size = 0 }) => ({ key: name.slice(this.#prefix.length), sizeBytes: size }))
+      yield objects.map(({ name, size = 0, timeModified = '' }) => ({
+        key: name.slice(this.#prefix.length),
+        sizeBytes: size,
+        modifiedMs: Date.parse(timeModified),
+      }))
       start = nextStartWith ?? ''
     } while (start !== '')
   }

@@ -54,7 +54,11 @@ export class S3Bucket implements Bucket {
       const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal })
       const result = readXml(body, 'ListBucketResult')
       const keys = result.all('Contents').map((one) => one.get('Key').text)
-      yield result.all('Contents').map((one, i) => ({ key: keys[i]!.slice(this.#prefix.length), sizeBytes: Number(one.get('Size').text) }))
+      yield result.all('Contents').map((one, i) => ({
+        key: keys[i]!.slice(this.#prefix.length),
+        sizeBytes: Number(one.get('Size').text),
+        modifiedMs: Date.parse(one.get('LastModified').text),
+      }))
       const next = listsByMarker ? result.get('NextMarker').text || (keys.at(-1) ?? '') : result.get('NextContinuationToken').text
       from = result.get('IsTruncated').text === 'true' ? next : ''
     } while (from !== '')

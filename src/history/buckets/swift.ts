@@ -55,7 +55,10 @@ export class SwiftBucket implements Bucket {
       const sizes = new Map<string, number | null>()
       await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.name, await this.#sizeOf(one, signal)))
       for (const { name } of listed) gone.delete(name)
-      yield listed.flatMap(({ name: key }) => (sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)! }]))
+      // Swift lists times in UTC, without saying so
+      yield listed.flatMap(({ name: key, last_modified: time = '' }) =>
+        sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)!, modifiedMs: Date.parse(time.replace(/(?<=\d)$/, 'Z')) }],
+      )
     }
     for (const key of gone) this.#sizes.delete(key)
   }

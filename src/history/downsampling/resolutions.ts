@@ -21,13 +21,16 @@ const rangesMs: ReadonlyMap<number, number> = new Map([
 ])
 
 export class Resolutions {
+  /** Ranges that end by this time count as complete even without a newer block. */
+  readonly endedMs: number
   readonly #entries: readonly CatalogEntry[]
   readonly #retention: HistoryRetention
   readonly #nowMs: number
   readonly #sources: ReadonlyMap<number, ReadonlySet<number>>
 
   /** @param entries of one server, by start, without those that are marked for deletion or covered by others. */
-  constructor(entries: readonly CatalogEntry[], retention: HistoryRetention, nowMs: number) {
+  constructor(entries: readonly CatalogEntry[], retention: HistoryRetention, nowMs: number, endedMs = -Infinity) {
+    this.endedMs = endedMs
     this.#entries = entries
     this.#retention = retention
     this.#nowMs = nowMs
@@ -44,7 +47,7 @@ export class Resolutions {
   *due(): Generator<Readonly<{ entry: CatalogEntry; resolutionMs: number }>> {
     for (const [from, rangeMs] of rangesMs) {
       const all = this.#entries.filter(({ block }) => block.resolutionMs === from)
-      const newestMs = all.at(-1)?.block.minTime ?? -Infinity
+      const newestMs = Math.max(this.endedMs, all.at(-1)?.block.minTime ?? -Infinity)
       let endMs = -Infinity
       for (const [i, entry] of all.entries()) {
         const { minTime, maxTime } = entry.block

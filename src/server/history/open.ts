@@ -71,6 +71,8 @@ export function checkHistory(settings: Settings, externalLabels: Labels, disk: P
       'CONFIG_INVALID',
       'cannot use --retention.resolution-raw, -5m or -1h with --history.compact=off: compaction removes old blocks',
     )
+  if (flags['history.delete-other-servers'] && flags['history.compact'] !== 'on')
+    throw new PromhiveError('CONFIG_INVALID', 'cannot use --history.delete-other-servers without --history.compact=on')
   if (raw > 0 && raw < 40 * hourMs)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -123,6 +125,8 @@ export async function openHistory(
           compacts: flags['history.compact'] as 'auto' | 'on' | 'off',
           retention: retentionOf(settings),
           mergesOverlapping: flags['compact.enable-vertical-compaction'],
+          deletesOthers: flags['history.delete-other-servers'],
+          deleteDelayMs: flags['delete-delay'],
         },
         ...(membership !== null && { node: String(membership.number) }),
       },

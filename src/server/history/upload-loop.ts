@@ -44,12 +44,13 @@ export function startUploadLoop(
     }
   }
   const compact = async (): Promise<void> => {
-    if (!isAtWork) return
-    await client
-      .call('compact', null)
-      .catch((thrown: unknown) =>
-        logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour'),
-      )
+    // a backlog is worked off job by job, until it is time for uploads again
+    const untilMs = clock.monotonicMs() + uploadEveryMs
+    try {
+      for (let hasMore = isAtWork; hasMore && !closed && clock.monotonicMs() < untilMs;) hasMore = await client.call('compact', null)
+    } catch (thrown) {
+      logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')
+    }
   }
   let closed = false
   let isRunning = false

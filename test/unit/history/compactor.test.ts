@@ -29,7 +29,7 @@ async function bucketOn(disk: SimulatedDisk): Promise<DirectoryBucket> {
 
 /** A server that compacts once. */
 async function compact(bucket: DirectoryBucket, clock: SimulatedClock): Promise<void> {
-  const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity, maintenance: { compacts: 'on' as const } }
+  const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity, maintenance: { compacts: 'auto' as const } }
   const history = new History(options, { bucket, disk: simulatedDisk(seededRng(9)), clock, logger: silentLogger })
   await ended(clock, history.list().then(() => history.compact())) // prettier-ignore
 }

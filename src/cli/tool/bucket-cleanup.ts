@@ -1,0 +1,71 @@
+// `bucket mark` and `cleanup`, with the flags of `thanos tools bucket`. They work on the list of files, not on the catalog, so that damaged
+// blocks can be marked and removed too. Source: thanos cmd/thanos/tools_bucket.go, pkg/compact/clean.go.
+import { PromhiveError } from '../../base/errors.ts'
+import { abandonedAfterMs, markForDeletion, markForNoCompaction, markForNoDownsampling } from '../../history/blocks/marks.ts'
+import { removeBlock } from '../../history/blocks/remove.ts'
+import type { Bucket, BucketObject } from '../../history/buckets/bucket.ts'
+import { marks, readDeletionMark } from '../../history/catalog.ts'
+import { isUlid } from '../../tsdb/block/ulid.ts'
+import { exitCodes } from './check/io.ts'
+import { bytesText, timeText } from './tsdb/table.ts'
+
+export type MarkFlags = Readonly<{ id: readonly string[]; marker: (typeof marks)[keyof typeof marks]; details: string; remove: boolean }>
+export type CleanupFlags = Readonly<{ deleteDelay: number; dryRun: boolean }>
+type Print = (line: string) => void
+
+const writers = {
+  [marks.deletion]: markForDeletion,
+  [marks.noCompaction]: markForNoCompaction,
+  [marks.noDownsampling]: markForNoDownsampling,
+}
+
+/** Changes nothing unless all blocks exist. An existing mark is kept, so that its delete delay does not start again. */
+export async function markBlocks(bucket: Bucket, { id, marker, details, remove }: MarkFlags, nowMs: number, print: Print): Promise<number> {
+  if (!remove && details === '') throw new PromhiveError('CONFIG_INVALID', 'cannot mark blocks without --details, which says why')
+  const blocks = await filesByBlock(bucket)
+  const ulids = new Set(id.map((ulid) => ulid.toUpperCase()))
+  for (const ulid of ulids)
+    if (!blocks.has(ulid)) throw new PromhiveError('NOT_FOUND', `cannot mark ${ulid}: ${bucket.name} has no such block`)
+  for (const ulid of ulids) {
+    const isMarked = blocks.get(ulid)!.some(({ key }) => key === `${ulid}/${marker}`)
+    if (isMarked !== remove) print(`${ulid} has ${isMarked ? `${marker} already` : `no ${marker}`}`)
+    else {
+      await (remove ? bucket.remove(`${ulid}/${marker}`) : writers[marker](bucket, ulid, details, nowMs))
+      print(`${ulid}: ${marker} is ${remove ? 'removed' : 'written'}`)
+    }
+  }
+  return exitCodes.success
+}
+
+/** Removes blocks whose delete delay is over, and uploads that have not been continued for two days. */
+export async function cleanBucket(bucket: Bucket, { deleteDelay, dryRun }: CleanupFlags, nowMs: number, print: Print): Promise<number> {
+  if (deleteDelay < 0) throw new PromhiveError('CONFIG_INVALID', 'cannot use a negative --delete-delay')
+  const done = dryRun ? 'would be removed' : 'removed'
+  let [count, bytes] = [0, 0]
+  for (const [ulid, files] of await filesByBlock(bucket)) {
+    const has = (name: string): boolean => files.some(({ key }) => key === `${ulid}/${name}`)
+    const markedMs = has(marks.deletion) ? await readDeletionMark(bucket, ulid) : null
+    if (markedMs === null && has('meta.json')) continue
+    const state = markedMs === null ? 'half uploaded' : 'marked for deletion'
+    // The name of a block does not tell its age, because Promhive names blocks by the end of their samples
+    const writtenMs = files.reduce((newest, { modifiedMs = NaN }) => Math.max(newest, modifiedMs), -Infinity)
+    const dueMs = markedMs === null ? writtenMs + abandonedAfterMs : markedMs + deleteDelay
+    if (Number.isNaN(dueMs)) print(`${ulid}: ${state}, stays because the bucket does not say since when`)
+    else if (dueMs > nowMs) print(`${ulid}: ${state}, stays until ${timeText(dueMs, true)}`)
+    else {
+      if (!dryRun) await removeBlock(bucket, ulid)
+      print(`${ulid}: ${state}, ${done}`)
+      count++
+      for (const { sizeBytes } of files) bytes += sizeBytes
+    }
+  }
+  print(`${count} ${count === 1 ? 'block' : 'blocks'} ${done}, ${bytesText(bytes, true)}`)
+  return exitCodes.success
+}
+
+async function filesByBlock(bucket: Bucket): Promise<Map<string, BucketObject[]>> {
+  const pages: (readonly BucketObject[])[] = []
+  for await (const page of bucket.list('')) pages.push(page)
+  const files = pages.flat().filter(({ key }) => key[26] === '/' && isUlid(key.slice(0, 26)))
+  return Map.groupBy(files, ({ key }) => key.slice(0, 26))
+}
