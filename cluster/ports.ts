@@ -3,6 +3,7 @@
  * simulator (simulated/). test/conformance/{bus,log,shared-log,table}.ts is the contract; nothing else is promised. Delivery is
  * asynchronous in every adapter.
  */
+import type { Offset, ShardId } from '../src/base/ids.ts'
 
 /** Publish/subscribe and request/response. Subjects are dot-separated words; `*` matches one word, a final `>` one or more. */
 export interface Bus {
@@ -39,22 +40,22 @@ export interface Log {
    * Resolves when the record is durable. A publisher may have only one append per shard in flight. `sequence` lets readers drop the
    * duplicate that a retry after `ambiguous` may cause.
    */
-  append(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome>
+  append(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome>
   /** Records from `from` on, gapless and in order, up to the end at the time of the call. */
-  read(shard: number, from: number): AsyncIterable<LogRecord>
+  read(shard: ShardId, from: Offset): AsyncIterable<LogRecord>
   /** Calls the handler for every record from `from` on, in order, when it is durable, until cancelled. */
-  follow(shard: number, from: number, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void
+  follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void
   /** Offset of the last durable record; 0 if there is none. */
-  end(shard: number): number
+  end(shard: ShardId): Offset
   /** Offset of the first record that still exists; end + 1 if there is none. */
-  first(shard: number): number
+  first(shard: ShardId): Offset
   /** Records below `before` may be dropped. */
-  trim(shard: number, before: number): Promise<void>
+  trim(shard: ShardId, before: Offset): Promise<void>
   close(): Promise<void>
 }
-export type LogRecord = Readonly<{ offset: number; publisher: number; sequence: number; bytes: Uint8Array }>
+export type LogRecord = Readonly<{ offset: Offset; publisher: number; sequence: number; bytes: Uint8Array }>
 export type AppendOutcome =
-  | Readonly<{ kind: 'ok'; offset: number }>
+  | Readonly<{ kind: 'ok'; offset: Offset }>
   | Readonly<{ kind: 'ambiguous'; why: string }> // may be stored: retry with the same sequence
   | Readonly<{ kind: 'full'; why: string }>
   | Readonly<{ kind: 'unavailable'; why: string }>
@@ -64,7 +65,7 @@ export type AppendOutcome =
  * damaged. `read` throws it in a PromhiveError (read-failure.ts), and `follow` passes it to `failed`.
  */
 export type LogReadFailure = Readonly<
-  { kind: 'truncated'; first: number } | { kind: 'regressed'; last: number } | { kind: 'corrupt'; offset: number; why: string }
+  { kind: 'truncated'; first: Offset } | { kind: 'regressed'; last: Offset } | { kind: 'corrupt'; offset: Offset; why: string }
 >
 
 /**
@@ -76,21 +77,21 @@ export interface SharedLog extends Log {
   /** Larger records are `tooBig`. */
   readonly recordBytesMax: number
   /** Fetches the log's current start and end, which `first` and `end` then return. Throws UNAVAILABLE if NATS does not respond. */
-  refresh(shard: number): Promise<Readonly<{ first: number; end: number }>>
+  refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>>
   /** Whether a shard's log exists. Throws UNAVAILABLE if NATS does not respond. */
-  isThere(shard: number): Promise<boolean>
+  isThere(shard: ShardId): Promise<boolean>
   /**
    * Declares that a shard's log has been created and begins at `first` or later. If it goes missing, only `restart` creates it again; until
    * then, appends are `unavailable` and `follow` fails with `regressed`. A record that gets an offset below `first` went to another log, so
    * its append is `ambiguous`.
    */
-  expect(shard: number, first: number): void
+  expect(shard: ShardId, first: Offset): void
   /**
    * Continues a log that is missing or has lost its newest records at offset `first`, which must be beyond all records ever read from it.
    * Older records are dropped. Does nothing if the log has already reached `first`, so several nodes may call this. Throws UNAVAILABLE if
    * the outcome is unknown.
    */
-  restart(shard: number, first: number): Promise<void>
+  restart(shard: ShardId, first: Offset): Promise<void>
 }
 
 /** A value that several nodes change by compare-and-set: of all writers that expect the same version, one succeeds. Versions grow. */

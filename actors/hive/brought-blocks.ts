@@ -12,6 +12,8 @@ import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
 import { filesBelow } from './replica-fetcher.ts'
 import type { Peers } from './peers.ts'
+import { slowRetryMs } from '../membership/timers.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 /** The fixed id of this transfer. Other transfers have random ids. */
@@ -30,7 +32,6 @@ export type BroughtBlocksDependencies = Readonly<{
   onPlaced: () => Promise<void>
 }>
 
-const pollEveryMs = 2_000
 const deadlineMs = 3_600_000
 
 export class BroughtBlocks {
@@ -67,10 +68,10 @@ export class BroughtBlocks {
       return logger.info({}, 'All nodes of the hive have the samples that this one has brought along')
     }
     for (const node of missing) if (!this.#notifying.has(node) && membership.isAlive(node)) void this.#notify(node)
-    this.#timer = clock.after(pollEveryMs, () => this.#poll())
+    this.#timer = clock.after(slowRetryMs, () => this.#poll())
   }
 
-  async #notify(node: number): Promise<void> {
+  async #notify(node: NodeId): Promise<void> {
     const { membership, peers, disk, clock, logger } = this.#deps
     this.#notifying.add(node)
     try {
@@ -81,7 +82,7 @@ export class BroughtBlocks {
     } catch (thrown) {
       if (this.#stopped) return
       logger.debug({ node, err: messageOf(thrown) }, 'A node has not fetched the blocks that this one had before it joined: retrying')
-      await clock.sleep(pollEveryMs)
+      await clock.sleep(slowRetryMs)
     } finally {
       this.#notifying.delete(node)
     }
@@ -102,7 +103,7 @@ export class BroughtBlocks {
     await onPlaced()
   }
 
-  #marker(node: number): string {
+  #marker(node: NodeId): string {
     return `${this.#directory}/told-${node}`
   }
 

@@ -1,20 +1,21 @@
 // Tracks up to what time each local replica is known to be complete, so that queries can report from when on samples may be missing. NATS
 // confirms that a log ended at some offset at some time; once the replica has received that offset, it is complete up to that time. Each
 // shard is tracked separately, because NATS may respond for one log and not for another.
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 /** `end` and `atMs`: the oldest confirmation that the replica has not reached yet. */
-type Progress = { received: number; completeMs: number; end: number; atMs: number }
+type Progress = { received: number; completeMs: number; end: Offset; atMs: number }
 
 export class ConfirmedEnds {
   readonly #shards: Progress[] = []
   readonly #firsts: number[] = []
 
-  #of(shard: number): Progress {
+  #of(shard: ShardId): Progress {
     return (this.#shards[shard] ??= { received: 0, completeMs: -Infinity, end: Infinity, atMs: -Infinity })
   }
 
   /** The log ended at `end` or earlier at the monotonic time `atMs`. */
-  confirm(shard: number, end: number, atMs: number): void {
+  confirm(shard: ShardId, end: Offset, atMs: number): void {
     this.#firsts[shard] ??= end
     const progress = this.#of(shard)
     if (end <= progress.received) progress.completeMs = Math.max(progress.completeMs, atMs)
@@ -22,7 +23,7 @@ export class ConfirmedEnds {
   }
 
   /** The replica has all records up to `offset`. */
-  receive(shard: number, offset: number): void {
+  receive(shard: ShardId, offset: Offset): void {
     const progress = this.#of(shard)
     progress.received = offset
     if (offset < progress.end) return
@@ -31,7 +32,7 @@ export class ConfirmedEnds {
   }
 
   /** The monotonic time until which the replica has all records; -Infinity if there is none since this start. */
-  completeMs(shard: number): number {
+  completeMs(shard: ShardId): number {
     return this.#of(shard).completeMs
   }
 
@@ -39,7 +40,7 @@ export class ConfirmedEnds {
    * The first log end confirmed since this process started. It bounds what earlier runs wrote or acknowledged. Undefined until NATS
    * responds.
    */
-  firstEnd(shard: number): number | undefined {
+  firstEnd(shard: ShardId): number | undefined {
     return this.#firsts[shard]
   }
 }

@@ -6,11 +6,9 @@ import { goneOf } from '../../cluster/placement/later-logs.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { GoneStatus } from '../../protocols/http/cluster-responses.ts'
 import type { Membership } from '../membership/membership.ts'
+import { logAfterMs } from '../membership/timers.ts'
 
 export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
-
-/** New logs of all shards begin at about the same time: after this wait, one message reports all of them. */
-const quietMs = 10_000
 
 export class DataLossLogger {
   readonly #deps: DataLossLoggerDependencies
@@ -22,7 +20,7 @@ export class DataLossLogger {
     this.#deps = deps
     this.#loggedMs = this.#newestMs
     this.#unwatch = deps.membership.onChange(() => {
-      if (this.#newestMs > this.#loggedMs) this.#timer ??= deps.clock.after(quietMs, () => this.#log())
+      if (this.#newestMs > this.#loggedMs) this.#timer ??= deps.clock.after(logAfterMs, () => this.#log())
     })
   }
 

@@ -6,6 +6,7 @@ import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 
@@ -49,7 +50,7 @@ export class DepartedWriters {
   }
 
   /** A publisher's epoch is its start time in seconds, so `sinceMs` gives an epoch after the node's last start and before its next one. */
-  async #end(node: number, sinceMs: number): Promise<boolean> {
+  async #end(node: NodeId, sinceMs: number): Promise<boolean> {
     const { membership, send, clock } = this.#deps
     const publisher = node * publisherEpochs + Math.ceil(sinceMs / 1000)
     for (const shard of membership.table.rows.keys()) {

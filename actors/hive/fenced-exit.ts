@@ -20,6 +20,7 @@ import { operations } from '../storage-shard/shared/operations.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { HiveLog } from './hive-log.ts'
 import { seal } from './sealed-blocks.ts'
+import { retryMs } from '../membership/timers.ts'
 
 export type FencedExitDependencies = Readonly<{
   membership: Membership
@@ -36,7 +37,6 @@ export type FencedExitDependencies = Readonly<{
 
 /** Aliases have a random node number from here up to twice as much, which no real node reaches. */
 const aliasNodes = 2 ** 19
-const retryMs = 500
 
 /** Waits until this process is fenced, saves its samples, and resolves when it may exit. */
 export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {

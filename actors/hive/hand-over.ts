@@ -6,13 +6,14 @@ import { labelsKey } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { operations, type SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
+import { retryMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 export type HandOverDependencies = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
 
 /** The time range that is read at a time, for all series of a shard. */
 const spanMs = 60_000
 const samplesPerBatch = 5_000
-const retryMs = 500
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: number }>
@@ -20,8 +21,8 @@ export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: numbe
 /** Appends the samples received after `offset`, and resolves when all are durable. Stops early once `isWanted` returns false. */
 export async function handOver(
   { workers, appender, clock }: HandOverDependencies,
-  shard: number,
-  offset: number,
+  shard: ShardId,
+  offset: Offset,
   isWanted: () => boolean,
 ): Promise<HandedOver> {
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })

@@ -8,32 +8,34 @@ import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Spool } from './spool.ts'
+import { pollEveryMs, replyMs, requestDeadlineMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied'>
   workers: Pick<StorageWorkers, 'requestOwner'>
-  peers: Readonly<{ request(node: number, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
+  peers: Readonly<{ request(node: NodeId, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
   membership: Membership
   clock: Clock
 }>
 
-const deadlineMs = 5_000
 const triesMax = 4
 const retryMs = 100
-/** The longest that a writer waits for replicas to receive its hint. */
-const patienceMs = 1_000
-/** How often nodes are asked whether they still have all spooled records. */
-const pollEveryMs = 1_000
 const requestBytesMax = 4 << 20
 
 /** The last record of a shard that a node has received, with its offset in the spool. */
-type Shown = SpooledId & Readonly<{ offset: number }>
+type Delivered = SpooledId & Readonly<{ offset: Offset }>
 /** The delivery state for one node. `next` resolves when the queued delivery ends. Writers do not wait for a node that `isUnresponsive`. */
-type Line = { readonly shown: Map<number, Shown>; next: PromiseWithResolvers<void> | null; isSending: boolean; isUnresponsive: boolean }
+type Recipient = {
+  readonly delivered: Map<number, Delivered>
+  next: PromiseWithResolvers<void> | null
+  isSending: boolean
+  isUnresponsive: boolean
+}
 
 export class HintSender {
   readonly #deps: HintSenderDependencies
-  readonly #lines = new Map<number, Line>()
+  readonly #recipients = new Map<number, Recipient>()
   #timer: Timer | null = null
   #stopped = false
 
@@ -42,17 +44,17 @@ export class HintSender {
     this.#poll()
   }
 
-  /** Resolves when queries see all spooled records of the shard, or after `patienceMs`. */
-  async send(shard: number): Promise<void> {
+  /** Resolves when queries see all spooled records of the shard, or after `replyMs`. */
+  async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
-    const shown = this.#holders(shard).flatMap((node) => {
+    const deliveries = this.#holders(shard).flatMap((node) => {
       const delivered = this.#deliverTo(node)
-      return membership.isAlive(node) && !this.#lines.get(node)!.isUnresponsive ? [delivered] : []
+      return membership.isAlive(node) && !this.#recipients.get(node)!.isUnresponsive ? [delivered] : []
     })
     this.#pollLater()
     const patience = Promise.withResolvers<void>()
-    const timer = clock.after(patienceMs, patience.resolve)
-    await Promise.race([Promise.all(shown), patience.promise])
+    const timer = clock.after(replyMs, patience.resolve)
+    await Promise.race([Promise.all(deliveries), patience.promise])
     timer.cancel()
   }
 
@@ -61,7 +63,7 @@ export class HintSender {
     this.#timer?.cancel()
   }
 
-  #holders(shard: number): number[] {
+  #holders(shard: ShardId): number[] {
     const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
     return [...ready, ...partial]
   }
@@ -86,47 +88,48 @@ export class HintSender {
   }
 
   /** Resolves when the node has all records that are spooled now, or has failed to take them. */
-  #deliverTo(node: number): Promise<void> {
-    let line = this.#lines.get(node)
-    if (line === undefined) this.#lines.set(node, (line = { shown: new Map(), next: null, isSending: false, isUnresponsive: false }))
-    const { promise } = (line.next ??= Promise.withResolvers())
-    if (!line.isSending) void this.#deliver(node, line)
+  #deliverTo(node: NodeId): Promise<void> {
+    let recipient = this.#recipients.get(node)
+    if (recipient === undefined)
+      this.#recipients.set(node, (recipient = { delivered: new Map(), next: null, isSending: false, isUnresponsive: false }))
+    const { promise } = (recipient.next ??= Promise.withResolvers())
+    if (!recipient.isSending) void this.#deliver(node, recipient)
     return promise
   }
 
-  async #deliver(node: number, line: Line): Promise<void> {
+  async #deliver(node: NodeId, recipient: Recipient): Promise<void> {
     const { membership, clock } = this.#deps
-    line.isSending = true
-    while (line.next !== null) {
-      const { resolve } = line.next
-      line.next = null
+    recipient.isSending = true
+    while (recipient.next !== null) {
+      const { resolve } = recipient.next
+      recipient.next = null
       for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
-          while (!this.#stopped && (await this.#sendSome(node, line.shown)));
-          line.isUnresponsive = false
+          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered)));
+          recipient.isUnresponsive = false
           break
         } catch {
-          line.isUnresponsive = true
+          recipient.isUnresponsive = true
           if (!membership.isAlive(node)) break
           await clock.sleep(retryMs)
         }
       }
       resolve()
     }
-    line.isSending = false
+    recipient.isSending = false
   }
 
   /** Sends one request. @returns whether another one is needed. */
-  async #sendSome(node: number, shown: Map<number, Shown>): Promise<boolean> {
+  async #sendSome(node: NodeId, delivered: Map<number, Delivered>): Promise<boolean> {
     const { spool, workers, peers, membership } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
     if (shards.length === 0) return false
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
-    const lasts = new Map<number, Shown>()
+    const lasts = new Map<number, Delivered>()
     let bytes = 0
     for (const shard of shards) {
-      const last = shown.get(shard)
+      const last = delivered.get(shard)
       if (last !== undefined) after.push(last)
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
         records.push({ shard, record })
@@ -137,17 +140,17 @@ export class HintSender {
       if (bytes > requestBytesMax) break
     }
     const request: HintRequest = { kind: 'early', records, after }
-    const response = node === membership.number ? showHinted(workers, request) : peers.request(node, request, deadlineMs)
+    const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
     const lacking = ((await response) as readonly number[] | null) ?? []
-    for (const [shard, last] of lasts) if (!lacking.includes(shard)) shown.set(shard, last)
+    for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // A node that rejects even the first record has no replica yet. The next poll tries it again.
-    const rewound = lacking.filter((shard) => shown.delete(shard))
+    const rewound = lacking.filter((shard) => delivered.delete(shard))
     return rewound.length > 0 || (bytes > requestBytesMax && !lacking.includes(records.at(-1)!.shard))
   }
 }
 
 /** Passes hints to the local storage workers. @returns the shards that have no replica here, or lack a record listed in `after`. */
-export async function showHinted(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
+export async function addHints(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(
     shards.map((shard) =>

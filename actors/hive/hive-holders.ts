@@ -14,14 +14,15 @@ import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/shared/operations.ts'
 import { leaderOf, type Membership } from '../membership/membership.ts'
-import { quietMsMax } from './hive-log.ts'
 import type { Peers } from './peers.ts'
+import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
   request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Offset of the last record this node has written to a shard. */
-  written(shard: number): number
+  written(shard: ShardId): Offset
   /** How long JetStream has not responded or has accepted no records. */
   readonly quietMs: number
   /** Requests the end of a log to check whether NATS responds. Never rejects. */
@@ -29,32 +30,23 @@ export interface OwnReplicas {
   /** The shards whose local replica has not received one of these spooled records. */
   lacks(spooled: readonly SpooledId[]): Promise<number[]>
   /** This node's view of some shards, with its table if that is newer than `revision`. */
-  view(shards: readonly number[], revision: number): Promise<PeerView>
+  view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
 /**
  * `offsets`: what each shard must have applied. `isLookedUp`: first fetch the ends of the logs from NATS. `isPatient`: this is the last
  * attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond.
  */
 export type ReadOptions = Readonly<{
-  shards: readonly number[]
-  offsets: readonly number[]
+  shards: readonly ShardId[]
+  offsets: readonly Offset[]
   isLookedUp: boolean
   isPatient: boolean
   isPartial?: boolean
 }>
 
-/** Longer than any query may take. */
-const deadlineMs = 600_000
-const viewDeadlineMs = 3_000
-/** How long a new shard leader may still lack records that its predecessor acknowledged. */
-export const settledMs = 10_000
 /** The delay before a failed shard is retried. Most broken connections are restored within it. */
 const againMs = 250
-/** How long an unreachable node is tried only after all others. */
-const unresponsiveMs = 10_000
-/** How often an unreachable node is still polled for its view, since it may know of records that this node lacks. */
-const pollAgainMs = 5_000
-/** The timeout for polling an unreachable node. It must exceed `viewWaitMs` in replica-responder.ts. */
+/** The timeout for polling an unreachable node. It must exceed `replyMs`, for which that node waits for NATS. */
 const pollUnresponsiveMs = 1_300
 const probeMs = 500
 /**
@@ -63,7 +55,7 @@ const probeMs = 500
 const pingEveryMs = 5_000
 const pingWaitMs = 250
 
-type Share = { readonly node: number; readonly shards: number[]; isLookedUp: boolean }
+type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean }
 /** The merged views of all nodes that responded to a poll. */
 type View = Readonly<{
   /** By shard: the highest offset that a query may already have seen. */
@@ -92,9 +84,9 @@ export class HiveHolders implements SeriesHolders {
   readonly #peers: Peers
   readonly #clock: Clock
   /** By shard: its leader, and when that node became the leader. */
-  readonly #leaders: { node: number; sinceMs: number }[] = []
+  readonly #leaders: { node: NodeId; sinceMs: number }[] = []
   /** By shard: the in-sync replicas, and the wall time when one was last removed. It may have had records that the others lacked. */
-  readonly #replicas: Readonly<{ ready: readonly number[]; droppedMs: number }>[] = []
+  readonly #replicas: Readonly<{ ready: readonly NodeId[]; droppedMs: number }>[] = []
   readonly #unresponsiveUntilMs = new Map<number, number>()
   /** By node: when a poll for its view last failed. */
   readonly #polledMs = new Map<number, number>()
@@ -129,7 +121,7 @@ export class HiveHolders implements SeriesHolders {
     const lost: number[] = []
     let why: PromhiveError | null = null
     const failures = new Map<number, string>()
-    const hasFailed = (shard: number): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
+    const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
     let open = this.#membership.table.rows.map((_, shard) => shard)
     if (gaps !== undefined) {
       gaps.shards = open.length
@@ -140,7 +132,7 @@ export class HiveHolders implements SeriesHolders {
       )
       open = open.filter((shard) => !lost.includes(shard))
     }
-    if (this.#own.quietMs > quietMsMax && !this.#membership.isPartitioned) await this.#probe()
+    if (this.#own.quietMs > partitionedMs && !this.#membership.isPartitioned) await this.#probe()
     let view: View | null = null
     while (open.length > 0) {
       if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
@@ -176,7 +168,7 @@ export class HiveHolders implements SeriesHolders {
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
         failures.set(node, reason.message)
-        if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + unresponsiveMs)
+        if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
         appendAll(open, shards)
       })
     }
@@ -188,7 +180,7 @@ export class HiveHolders implements SeriesHolders {
   /** Checks whether NATS is down or this node is merely idle. One probe serves all queries of the next few seconds. */
   #probe(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - this.#probedMs > quietMsMax) {
+    if (nowMs - this.#probedMs > partitionedMs) {
       this.#probedMs = nowMs
       this.#probing = Promise.race([this.#own.probe(), this.#clock.sleep(probeMs)])
     }
@@ -196,7 +188,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Adds a gap for samples that another node has yet to append to a shard's new log. @returns whether the query must skip the shard. */
-  #isOwed(shard: number, gaps: Gaps): boolean {
+  #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
     if (untilMs <= gaps.startMs) return false
     if (gaps.needsWholeRange) gaps.lacksAll(shard)
@@ -248,7 +240,7 @@ export class HiveHolders implements SeriesHolders {
     for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
     if (this.#lost.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
     this.#pingedMs = this.#clock.monotonicMs()
-    const ping = async (node: number): Promise<void> => {
+    const ping = async (node: NodeId): Promise<void> => {
       await this.#peers.request(node, { kind: 'ping' }, viewDeadlineMs)
       for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
     }
@@ -256,7 +248,7 @@ export class HiveHolders implements SeriesHolders {
     await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
   }
 
-  #isLost(shard: number): boolean {
+  #isLost(shard: ShardId): boolean {
     const { ready } = this.#membership.table.rows[shard]!
     const { number, isPartitioned } = this.#membership
     return !isPartitioned && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
@@ -276,13 +268,13 @@ export class HiveHolders implements SeriesHolders {
     return this.#peers.request(
       node,
       { kind: 'ask', operation: operation.name, question: request, ...about },
-      deadlineMs,
+      longDeadlineMs,
       signal,
     ) as Promise<A[]>
   }
 
   /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
-  async #poll(shards: readonly number[]): Promise<View> {
+  async #poll(shards: readonly ShardId[]): Promise<View> {
     const { table, number } = this.#membership
     const ends = new Map<number, number>()
     const partitioned = new Set<number>()
@@ -292,7 +284,7 @@ export class HiveHolders implements SeriesHolders {
     const reached = new Set<number>()
     const spooled: SpooledId[] = []
     const forgetful = shards.map((): number[] => [])
-    const sendRequest = async (node: number): Promise<void> => {
+    const sendRequest = async (node: NodeId): Promise<void> => {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
       const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
@@ -328,8 +320,8 @@ export class HiveHolders implements SeriesHolders {
       })
       if (newer !== null) this.#membership.learn(decodeTable(newer))
     }
-    const isWorthIt = (node: number): boolean =>
-      this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pollAgainMs
+    const isWorthIt = (node: NodeId): boolean =>
+      this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pingEveryMs
     const members = table.nodes.filter((one) => one.state !== 'left')
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // Nodes that fail are left out of the view.
@@ -338,11 +330,11 @@ export class HiveHolders implements SeriesHolders {
     const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
     // The poll may have brought a newer table with more nodes.
     const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
-    const isOutdated = (shard: number): boolean => {
+    const isOutdated = (shard: ShardId): boolean => {
       const { ready, droppedMs } = this.#replicasOf(shard)
       return isAnyUnreached || ready.every((node) => (completeMs.get(shard)!.get(node) ?? 0) < droppedMs)
     }
-    const isForgotten = (shard: number, i: number): boolean => {
+    const isForgotten = (shard: ShardId, i: number): boolean => {
       const { ready } = table.rows[shard]!
       return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
     }
@@ -362,7 +354,7 @@ export class HiveHolders implements SeriesHolders {
   /** Finds the replicas that lack the newest spooled records. A node that restarted or was unreachable receives these hints late. */
   async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
-    const request = async (node: number): Promise<[number, readonly number[]]> => {
+    const request = async (node: NodeId): Promise<[number, readonly number[]]> => {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !reached.has(node)) return [node, all]
@@ -375,7 +367,7 @@ export class HiveHolders implements SeriesHolders {
 
   /** Assigns shards to nodes. `without`: shards for which no node remains. */
   #shares(
-    shards: readonly number[],
+    shards: readonly ShardId[],
     failures: ReadonlyMap<number, string>,
     view: View | null,
   ): Readonly<{ shares: Share[]; without: number[] }> {
@@ -393,7 +385,7 @@ export class HiveHolders implements SeriesHolders {
         without.push(shard)
         continue
       }
-      const share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
+      const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
       share.shards.push(shard)
       if (!this.#isLeader(shard, node)) share.isLookedUp = true
@@ -401,48 +393,48 @@ export class HiveHolders implements SeriesHolders {
     return { shares: [...shares.values()], without }
   }
 
-  #unreadable(shard: number, failures: ReadonlyMap<number, string>): PromhiveError {
+  #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
     const why = this.#membership.table.rows[shard]!.ready.map((one) => failures.get(one)).join('; ')
     return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, { shard })
   }
 
   /** Picks the replica to query. A recently unreachable node comes last, because it may again take seconds to fail. */
-  #best(nodes: readonly number[]): number | undefined {
+  #best(nodes: readonly NodeId[]): number | undefined {
     const { isPartitioned, number } = this.#membership
-    const isReached = (node: number): boolean => this.#isReached(node)
+    const isReached = (node: NodeId): boolean => this.#isReached(node)
     // A partitioned node misses other nodes' writes, so it prefers their replicas to its own.
     if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
   }
 
-  #isReached(node: number): boolean {
+  #isReached(node: NodeId): boolean {
     return this.#clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
   }
 
-  #replicasOf(shard: number): Readonly<{ ready: readonly number[]; droppedMs: number }> {
+  #replicasOf(shard: ShardId): Readonly<{ ready: readonly NodeId[]; droppedMs: number }> {
     const known = this.#replicas[shard]!
     const { ready } = this.#membership.table.rows[shard]!
     const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : this.#clock.nowMs()
     return (this.#replicas[shard] = { ready, droppedMs })
   }
 
-  #leaderOf(shard: number): Readonly<{ node: number; sinceMs: number }> {
+  #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
     const known = this.#leaders[shard]!
     const node = leaderOf(this.#membership, shard)
     return known.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
   }
 
   /** Whether leadership may be about to move. A leader that was just partitioned would not notice, and would miss later writes. */
-  #mayMove(shard: number, node: number): boolean {
+  #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!
     return learning.length > 0 || ready.length > replicas || nodes.find(({ number }) => number === node)?.state === 'draining'
   }
 
-  #isLeader(shard: number, node: number): boolean {
+  #isLeader(shard: ShardId, node: NodeId): boolean {
     const leader = this.#leaderOf(shard)
-    if (this.#own.quietMs > quietMsMax || this.#mayMove(shard, node)) return false
+    if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false
     // After a recent partition, this node cannot know whether another node was the leader meanwhile.
     return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.connectedForMs) > settledMs
   }

@@ -16,27 +16,26 @@ import { ConfirmedEnds } from './confirmed-ends.ts'
 import type { ReceivedRecords } from './received-records.ts'
 import type { Spool } from './spool.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
+import { partitionedMs, unresponsiveMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 const retryMs = 50
-const keepAfterMs = 1_000
+const spoolAfterMs = 1_000
 /** A record that NATS has accepted but no replica has applied within this time may be lost, and is spooled. */
-const unheardMs = 2_000
+const unackedMs = 2_000
 const fullMs = 30_000
-const unansweredMs = 5_000
-/** After this long without a response from NATS, a node must assume that it has missed other nodes' writes. */
-export const quietMsMax = 3_000
 /** How long a writer keeps applied records, because replicas write them to disk with a delay (received-records.ts). */
-const freshMs = 10_000
+const recentMs = 10_000
 
 /** A sent record that is kept for resending. `offset` is Infinity if NATS has lost it. */
-type Unheard = Readonly<{ offset: number; record: HintedRecord; sentMs: number }>
+type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: number }>
 
 /** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
 export interface Announcer {
   readonly publisher: number
-  announcementsBefore(shard: number, sequence: number): Uint8Array[]
+  announcementsBefore(shard: ShardId, sequence: number): Uint8Array[]
   /** Called when a log that starts at `first` has replaced a lost one. Records in the lost log get no ack; they are resent. */
-  replaced(shard: number, first: number): void
+  replaced(shard: ShardId, first: Offset): void
 }
 
 export class HiveLog implements Omit<Log, 'append'>, RecordLog {
@@ -52,9 +51,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** By shard: a second reader of the records that this node's replica receives. */
   readonly #listeners = new Map<number, (record: LogRecord) => void>()
   /** By shard: this node's records that NATS has accepted but no replica has applied yet. */
-  readonly #unheard: Unheard[][] = []
+  readonly #unacked: SentRecord[][] = []
   /** By shard: this node's records that replicas have applied recently and may not have on disk yet. */
-  readonly #fresh: Unheard[][] = []
+  readonly #recent: SentRecord[][] = []
   /** By shard: the offset of the last applied record that this node has discarded. */
   readonly #forgotten: number[] = []
   #isWatching = false
@@ -76,22 +75,22 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** When NATS last rejected a record because the log was full. */
   #fullMs = -Infinity
   /** When a request to NATS last succeeded, and when one last failed. */
-  #heardMs: number
-  #unheardMs = -Infinity
+  #respondedMs: number
+  #failedMs = -Infinity
   /** Since when all appends to NATS have failed; Infinity while they succeed. */
-  #untakenSinceMs = Infinity
-  /** When the last NATS outage longer than `quietMsMax` ended. */
+  #failingSinceMs = Infinity
+  /** When the last NATS outage longer than `partitionedMs` ended. */
   #sureSinceMs: number
 
   constructor(log: SharedLog, clock: Clock) {
     this.#log = log
     this.#clock = clock
-    this.#heardMs = this.#sureSinceMs = clock.monotonicMs()
+    this.#respondedMs = this.#sureSinceMs = clock.monotonicMs()
   }
 
   /** Time since the last response from NATS. */
   get quietMs(): number {
-    return this.#clock.monotonicMs() - this.#heardMs
+    return this.#clock.monotonicMs() - this.#respondedMs
   }
 
   /**
@@ -99,54 +98,54 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
    * reports a possibly stale end of the log, but accepts no records.
    */
   get unsureMs(): number {
-    return Math.max(this.quietMs, this.#clock.monotonicMs() - this.#untakenSinceMs)
+    return Math.max(this.quietMs, this.#clock.monotonicMs() - this.#failingSinceMs)
   }
 
-  /** How long NATS has been responding and accepting records without an outage longer than `quietMsMax`. */
+  /** How long NATS has been responding and accepting records without an outage longer than `partitionedMs`. */
   get sureMs(): number {
-    return this.unsureMs > quietMsMax ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
+    return this.unsureMs > partitionedMs ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
   }
 
   /** Time since a request to NATS last failed. */
   get sinceFailureMs(): number {
-    return this.#clock.monotonicMs() - this.#unheardMs
+    return this.#clock.monotonicMs() - this.#failedMs
   }
 
   /** The end of a log, for callers that must not miss a record. Throws UNAVAILABLE if it is uncertain. */
-  async endOf(shard: number): Promise<number> {
+  async endOf(shard: ShardId): Promise<number> {
     const { end } = await this.refresh(shard)
-    if (this.#untakenSinceMs < Infinity)
+    if (this.#failingSinceMs < Infinity)
       throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: NATS accepts no records`, { shard })
     return end
   }
 
   /** Whether JetStream has not responded for several seconds. A NATS server without quorum still relays core messages. */
   get isUnanswered(): boolean {
-    return this.#unheardMs > this.#heardMs && this.quietMs > unansweredMs
+    return this.#failedMs > this.#respondedMs && this.quietMs > unresponsiveMs
   }
 
-  #answered(isHeard: boolean): void {
-    if (this.unsureMs > quietMsMax) this.#sureSinceMs = this.#clock.monotonicMs()
-    if (isHeard) this.#heardMs = this.#clock.monotonicMs()
-    else this.#unheardMs = this.#clock.monotonicMs()
+  #noteResponse(hasSucceeded: boolean): void {
+    if (this.unsureMs > partitionedMs) this.#sureSinceMs = this.#clock.monotonicMs()
+    if (hasSucceeded) this.#respondedMs = this.#clock.monotonicMs()
+    else this.#failedMs = this.#clock.monotonicMs()
   }
 
   /** Fetches a log's current start and end. Throws UNAVAILABLE if NATS does not respond. */
-  async refresh(shard: number): Promise<Readonly<{ first: number; end: number }>> {
+  async refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>> {
     const startMs = this.#clock.monotonicMs()
     try {
       const ends = await this.#log.refresh(shard)
-      this.#answered(true)
+      this.#noteResponse(true)
       // A server without quorum may report a stale end, so trust it only up to the time when appends began to fail.
-      this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#untakenSinceMs))
+      this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#failingSinceMs))
       return ends
     } catch (thrown) {
-      this.#answered(false)
+      this.#noteResponse(false)
       throw thrown
     }
   }
 
-  async append(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): ReturnType<RecordLog['append']> {
+  async append(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): ReturnType<RecordLog['append']> {
     const spool = this.#spool!
     const { publisher } = id
     const first = { publisher, sequence: id.sequence * 2 }
@@ -161,12 +160,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       // Use the start of the first attempt, because a retry may return that attempt's offset.
       if (outcome.kind === 'ok') this.confirmed.confirm(shard, outcome.offset, startMs)
       if (outcome.kind === 'ok')
-        this.#taken(shard, { offset: outcome.offset, record: { ...first, bytes: record }, sentMs: this.#clock.monotonicMs() })
+        this.#accepted(shard, { offset: outcome.offset, record: { ...first, bytes: record }, sentMs: this.#clock.monotonicMs() })
       if (outcome.kind === 'ok' || outcome.kind === 'tooBig') return outcome
-      if (this.#clock.monotonicMs() + waitMs - startMs > keepAfterMs) break
+      if (this.#clock.monotonicMs() + waitMs - startMs > spoolAfterMs) break
       await this.#clock.sleep(waitMs)
     }
-    void this.#keepUnheard(shard)
+    void this.#spoolUnacked(shard)
     // The record that was sent may still arrive after newer samples from other writers, and its samples would be rejected as too old. The
     // spooled one is allowed to be late, so it gets its own sequence number and is not dropped as a duplicate. Records with deletions keep
     // their number, because they must not be applied twice.
@@ -174,65 +173,65 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
 
-  #taken(shard: number, unheard: Unheard): void {
-    if (unheard.offset <= (this.#applied[shard] ?? 0)) return this.#refresh(shard, [unheard])
-    ;(this.#unheard[shard] ??= []).push(unheard)
+  #accepted(shard: ShardId, unacked: SentRecord): void {
+    if (unacked.offset <= (this.#applied[shard] ?? 0)) return this.#keepRecent(shard, [unacked])
+    ;(this.#unacked[shard] ??= []).push(unacked)
     if (!this.#isWatching) this.#watchLater()
   }
 
-  /** Keeps applied records for `freshMs`, which gives replicas time to write them to disk, and discards older ones. */
-  #refresh(shard: number, applied: readonly Unheard[]): void {
-    const fresh = (this.#fresh[shard] ??= [])
-    appendAll(fresh, applied)
-    const beforeMs = this.#clock.monotonicMs() - freshMs
-    while (fresh.length > 0 && fresh[0]!.sentMs < beforeMs) this.#forgotten[shard] = fresh.shift()!.offset
+  /** Keeps applied records for `recentMs`, which gives replicas time to write them to disk, and discards older ones. */
+  #keepRecent(shard: ShardId, applied: readonly SentRecord[]): void {
+    const recent = (this.#recent[shard] ??= [])
+    appendAll(recent, applied)
+    const beforeMs = this.#clock.monotonicMs() - recentMs
+    while (recent.length > 0 && recent[0]!.sentMs < beforeMs) this.#forgotten[shard] = recent.shift()!.offset
   }
 
   #watchLater(): void {
     this.#isWatching = true
-    this.#clock.after(unheardMs / 2, () => {
+    this.#clock.after(unackedMs / 2, () => {
       this.#isWatching = false
-      const beforeMs = this.#clock.monotonicMs() - unheardMs
-      this.#unheard.forEach((records, shard) => {
-        if (records.length > 0 && records[0]!.sentMs < beforeMs) void this.#keepUnheard(shard)
+      const beforeMs = this.#clock.monotonicMs() - unackedMs
+      this.#unacked.forEach((records, shard) => {
+        if (records.length > 0 && records[0]!.sentMs < beforeMs) void this.#spoolUnacked(shard)
       })
-      if (this.#unheard.some(({ length }) => length > 0)) this.#watchLater()
+      if (this.#unacked.some(({ length }) => length > 0)) this.#watchLater()
     })
   }
 
   /**
    * Spools records that NATS has accepted but may lose. They must precede later spooled records, which may use series that they announce.
    */
-  async #keepUnheard(shard: number): Promise<void> {
-    const unheard = this.#unheard[shard]?.splice(0) ?? []
-    if (unheard.length === 0) return
+  async #spoolUnacked(shard: ShardId): Promise<void> {
+    const unacked = this.#unacked[shard]?.splice(0) ?? []
+    if (unacked.length === 0) return
     const resends = this.#resends[shard]
-    const keep = ({ record, offset }: Unheard): Promise<AppendOutcome> =>
+    const keep = ({ record, offset }: SentRecord): Promise<AppendOutcome> =>
       this.#spool!.keep(shard, record.bytes, record, offset < Infinity ? offset : null)
-    const outcomes = await Promise.all(unheard.map(keep))
+    const outcomes = await Promise.all(unacked.map(keep))
     // Queries see these records as hints now, and need not wait for NATS to deliver them.
-    if (this.#written[shard] === unheard.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
+    if (this.#written[shard] === unacked.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
     // Records that do not fit in the spool stay in memory.
-    const left = unheard.filter(({ offset }, i) => outcomes[i]!.kind !== 'ok' && offset > (this.#applied[shard] ?? 0))
+    const left = unacked.filter(({ offset }, i) => outcomes[i]!.kind !== 'ok' && offset > (this.#applied[shard] ?? 0))
     if (left.length === 0) return
     const again = resends === this.#resends[shard] ? left : left.map((one) => ({ ...one, offset: Infinity }))
-    this.#unheard[shard] = [...again, ...(this.#unheard[shard] ?? [])]
+    this.#unacked[shard] = [...again, ...(this.#unacked[shard] ?? [])]
     if (!this.#isWatching) this.#watchLater()
   }
 
-  #hasLost(shard: number): boolean {
-    return this.#unheard[shard]?.[0]?.offset === Infinity
+  #hasLost(shard: ShardId): boolean {
+    return this.#unacked[shard]?.[0]?.offset === Infinity
   }
 
   /** Resends lost records that did not fit in the spool, ahead of any newer record. Returns false if NATS does not accept them. */
-  async #sendLost(shard: number): Promise<boolean> {
+  async #sendLost(shard: ShardId): Promise<boolean> {
     while (this.#hasLost(shard)) {
-      const one = this.#unheard[shard]![0]!
+      const one = this.#unacked[shard]![0]!
       const outcome = await this.send(shard, one.record.bytes, one.record)
       if (outcome.kind !== 'ok') return false
-      if (this.#unheard[shard]![0] !== one) continue
-      this.#unheard[shard]!.shift()
-      this.#taken(shard, { ...one, offset: outcome.offset, sentMs: this.#clock.monotonicMs() })
+      if (this.#unacked[shard]![0] !== one) continue
+      this.#unacked[shard]!.shift()
+      this.#accepted(shard, { ...one, offset: outcome.offset, sentMs: this.#clock.monotonicMs() })
     }
     return true
   }
@@ -242,22 +241,22 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** Sets the start of a shard's current log. If it changes, a new log has replaced a lost one. */
-  use(shard: number, first: number): void {
+  use(shard: ShardId, first: Offset): void {
     const before = this.#logs[shard]
     if (before === first) return
     this.#logs[shard] = first
     this.#log.expect(shard, first)
-    if (before !== undefined) void this.#resend(shard, this.#fresh[shard]?.splice(0)).then(() => this.#announcer?.replaced(shard, first))
+    if (before !== undefined) void this.#resend(shard, this.#recent[shard]?.splice(0)).then(() => this.#announcer?.replaced(shard, first))
   }
 
   /** Announces the open series again, and resends the given applied records and all unapplied ones. Resolves when they are spooled. */
-  #resend(shard: number, applied: readonly Unheard[] = []): Promise<void> {
+  #resend(shard: ShardId, applied: readonly SentRecord[] = []): Promise<void> {
     this.#resends[shard] = (this.#resends[shard] ?? 0) + 1
     this.#unannounced.add(shard)
     this.#written[shard] = 0
     this.#spool?.again(shard)
-    this.#unheard[shard] = [...applied, ...(this.#unheard[shard] ?? [])].map((one) => ({ ...one, offset: Infinity }))
-    return this.#keepUnheard(shard)
+    this.#unacked[shard] = [...applied, ...(this.#unacked[shard] ?? [])].map((one) => ({ ...one, offset: Infinity }))
+    return this.#spoolUnacked(shard)
   }
 
   /** Resends all unapplied records, and sends all later ones, as another publisher. */
@@ -273,58 +272,58 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** This node's records that no replica has acked, in order, preceded by the announcements that they depend on. */
-  async unapplied(shard: number): Promise<HintedRecord[]> {
-    await this.#keepUnheard(shard)
+  async unapplied(shard: ShardId): Promise<HintedRecord[]> {
+    await this.#spoolUnacked(shard)
     const records: HintedRecord[] = []
     for await (const record of this.#spool!.unapplied(shard, 0)) records.push(record)
-    for (const { record } of this.#unheard[shard] ?? []) records.push(record)
+    for (const { record } of this.#unacked[shard] ?? []) records.push(record)
     const at = records.findIndex(({ publisher }) => publisher === this.#announcer?.publisher)
     return at < 0 ? records : [...records.slice(0, at), ...this.#announcementsFor(shard, records[at]!), ...records.slice(at)]
   }
 
   /** First offset of a shard's current log. */
-  beginOf(shard: number): number {
+  beginOf(shard: ShardId): Offset {
     return this.#logs[shard] ?? 1
   }
 
   /** Makes the next append announce this node's open series again, for a replica that does not know them. */
-  announceAgain(shard: number): void {
+  announceAgain(shard: ShardId): void {
     this.#unannounced.add(shard)
   }
 
-  /** Whether replicas have applied all of this node's records for a shard. If so, the records kept for resending are discarded. */
-  isSettled(shard: number): boolean {
-    const isSettled = (this.#unheard[shard]?.length ?? 0) === 0 && this.#spool!.isSettled(shard)
-    if (isSettled) this.#forgotten[shard] = this.#fresh[shard]?.splice(0).at(-1)?.offset ?? this.appliedTo(shard)
-    return isSettled
+  /** The appender's sequence of the oldest record that is kept for resending; Infinity if there is none, 0 if the spool has some. */
+  resendsFrom(shard: ShardId): number {
+    if (!this.#spool!.isSettled(shard) || this.#spool!.holds(shard)) return 0
+    const oldest = this.#recent[shard]?.[0] ?? this.#unacked[shard]?.[0]
+    return Math.floor((oldest?.record.sequence ?? Infinity) / 2)
   }
 
   /** Handles an ack: a replica has applied this node's records up to `offset`. */
-  applied(shard: number, offset: number): void {
+  applied(shard: ShardId, offset: Offset): void {
     this.#applied[shard] = Math.max(offset, this.#applied[shard] ?? 0)
-    const unheard = this.#unheard[shard]
-    if (unheard !== undefined) {
-      const after = unheard.findIndex((one) => one.offset > offset)
-      this.#refresh(shard, unheard.splice(0, after < 0 ? unheard.length : after))
+    const unacked = this.#unacked[shard]
+    if (unacked !== undefined) {
+      const after = unacked.findIndex((one) => one.offset > offset)
+      this.#keepRecent(shard, unacked.splice(0, after < 0 ? unacked.length : after))
     }
     this.#spool?.applied(shard, offset)
   }
 
   /** The offset of this node's last record that was applied and can no longer be resent; 0 if none. */
-  appliedTo(shard: number): number {
+  appliedTo(shard: ShardId): Offset {
     return this.#forgotten[shard] ?? 0
   }
 
   /** Sends a record to NATS once, without retrying or spooling. */
-  async send(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
+  async send(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
     const startMs = this.#clock.monotonicMs()
     const isOwn = id.publisher === this.#announcer?.publisher
     const publisher = isOwn ? (this.#alias ?? id.publisher) : id.publisher
     const failed = isOwn && this.#unannounced.has(shard) ? await this.#announce(shard, id, publisher) : null
     const outcome = failed ?? (await this.#log.append(shard, record, { publisher, sequence: id.sequence }))
     const isAnswered = outcome.kind === 'ok' || outcome.kind === 'full'
-    this.#answered(isAnswered)
-    this.#untakenSinceMs = isAnswered ? Infinity : Math.min(this.#untakenSinceMs, startMs)
+    this.#noteResponse(isAnswered)
+    this.#failingSinceMs = isAnswered ? Infinity : Math.min(this.#failingSinceMs, startMs)
     if (outcome.kind === 'ok') this.#written[shard] = outcome.offset
     else this.failures++
     if (outcome.kind === 'full') this.#fullMs = this.#clock.monotonicMs()
@@ -332,7 +331,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** Announces the series that were open before a record. Returns the failed outcome, or null to proceed. */
-  async #announce(shard: number, id: RecordId, publisher: number): Promise<AppendOutcome | null> {
+  async #announce(shard: ShardId, id: RecordId, publisher: number): Promise<AppendOutcome | null> {
     const resends = this.#resends[shard]
     for (const { sequence, bytes } of this.#announcementsFor(shard, id)) {
       const outcome = await this.#log.append(shard, bytes, { publisher, sequence })
@@ -342,7 +341,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return null
   }
 
-  #announcementsFor(shard: number, { publisher, sequence }: RecordId): HintedRecord[] {
+  #announcementsFor(shard: ShardId, { publisher, sequence }: RecordId): HintedRecord[] {
     const records = this.#announcer!.announcementsBefore(shard, Math.floor(sequence / 2))
     // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
     return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
@@ -359,7 +358,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** The id of the newest spooled record in each of these shards that has unapplied ones. */
-  async newestSpooled(shards: readonly number[]): Promise<SpooledId[]> {
+  async newestSpooled(shards: readonly ShardId[]): Promise<SpooledId[]> {
     const ids = await Promise.all(shards.map(async (shard) => (await this.#spool?.newest(shard)) ?? null))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
@@ -370,17 +369,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** Offset of the last record this node has written to a shard; 0: none. */
-  written(shard: number): number {
+  written(shard: ShardId): Offset {
     return this.#written[shard] ?? 0
   }
 
   /** The first record of a shard that this node still needs; undefined: not known yet. */
-  needed(shard: number): number | undefined {
+  needed(shard: ShardId): number | undefined {
     const needed = this.#needed.get(shard)
     return needed === undefined || !this.#isSending ? needed : Math.min(needed, this.#retained.get(shard) ?? 0)
   }
 
-  forget(shard: number): void {
+  forget(shard: ShardId): void {
     this.#needed.delete(shard)
     this.#retained.delete(shard)
     this.#received?.forget(shard)
@@ -393,26 +392,26 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** Retains a shard's log from `offset` on for remote write. */
-  keepFrom(shard: number, offset: number): void {
+  keepFrom(shard: ShardId, offset: Offset): void {
     this.#retained.set(shard, offset)
   }
 
   /** Gives the records that this node's replica of a shard receives to a second reader, too. Returns a function that unsubscribes. */
-  listen(shard: number, listener: (record: LogRecord) => void): () => void {
+  listen(shard: ShardId, listener: (record: LogRecord) => void): () => void {
     this.#listeners.set(shard, listener)
     return () => void (this.#listeners.get(shard) === listener && this.#listeners.delete(shard))
   }
 
-  trim(shard: number, before: number): Promise<void> {
+  trim(shard: ShardId, before: Offset): Promise<void> {
     this.#needed.set(shard, before)
     this.onNeeds()
     return Promise.resolve()
   }
 
-  read(shard: number, from: number): AsyncIterable<LogRecord> {
+  read(shard: ShardId, from: Offset): AsyncIterable<LogRecord> {
     return this.#log.read(shard, from)
   }
-  follow(shard: number, from: number, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
+  follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
     if (!this.#needed.has(shard)) this.#needed.set(shard, from)
     this.confirmed.receive(shard, from - 1)
     const take = (record: LogRecord): void => {
@@ -423,17 +422,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     }
     return this.#log.follow(shard, from, take, failed)
   }
-  end(shard: number): number {
+  end(shard: ShardId): Offset {
     return this.#log.end(shard)
   }
-  first(shard: number): number {
+  first(shard: ShardId): Offset {
     return this.#log.first(shard)
   }
 
   /** Spools all unapplied records for the next start. The shared log is left for its owner to close. */
   async close(): Promise<void> {
     if (this.#spool === null) return
-    await Promise.all(this.#unheard.map((_, shard) => this.#keepUnheard(shard)))
+    await Promise.all(this.#unacked.map((_, shard) => this.#spoolUnacked(shard)))
     await Promise.all([this.#spool.close(), this.#received?.close()])
   }
 }

@@ -10,10 +10,11 @@ import type { SharedLog } from '../../cluster/ports.ts'
 import { goneBehind, withBase, withNewLog } from '../../cluster/placement/later-logs.ts'
 import { logOf, nextLog, type GoneRecords, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { PeerView } from '../../protocols/bus/peer-message.ts'
-import { lostMs } from '../membership/liveness.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { ReplicaPosition } from '../storage-shard/main/other-replicas.ts'
 import type { Peers } from './peers.ts'
+import { absentPeerMs, lostMs, pollEveryMs, takeOverMs, viewDeadlineMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 export type LogChangesDependencies = Readonly<{
   membership: Membership
@@ -23,19 +24,19 @@ export type LogChangesDependencies = Readonly<{
   logger: Logger
   request: Peers['request']
   /** Writes this node's replica to its disk; false if this fails. */
-  save: (shard: number) => Promise<boolean>
+  save: (shard: ShardId) => Promise<boolean>
   /** The last offset that this node wrote, that a replica has applied and that this node cannot resend. */
-  appliedTo: (shard: number) => number
+  appliedTo: (shard: ShardId) => number
   /** Time of the newest sample in this node's replica. */
-  newestMs: (shard: number) => Promise<number>
+  newestMs: (shard: ShardId) => Promise<number>
   /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
-  isTorn: (shard: number, offset: number) => boolean
+  isTorn: (shard: ShardId, offset: Offset) => boolean
   /** Replaces a replica, because its records differ from those of the current log. */
-  renew: (shard: number) => void
+  renew: (shard: ShardId) => void
   /** Called before the replica continues in the log that begins at `first`. */
-  begins: (shard: number, first: number) => Promise<void>
+  begins: (shard: ShardId, first: Offset) => Promise<void>
   /** Called after the replica has switched to the new log. */
-  joined: (shard: number) => void
+  joined: (shard: ShardId) => void
 }>
 
 type Waited = Readonly<{ polls: number; waitedMs: number }>
@@ -43,14 +44,8 @@ type Waited = Readonly<{ polls: number; waitedMs: number }>
 type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
 type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
 
-const pollEveryMs = 1_000
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
-const requestMs = 3_000
-/** How long to wait for an unresponsive node with a replica: it may have more records. */
-const unresponsiveMsMax = 10_000
-/** How long to wait for a node that has more records to start the new log. It may be partitioned from NATS. */
-const idleMsMax = 30_000
 
 export class LogChanges {
   readonly #deps: LogChangesDependencies
@@ -61,7 +56,7 @@ export class LogChanges {
   }
 
   /** Resolves with the position where the replica continues, or null if it must be replaced. */
-  async continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
+  async continueLog(shard: ShardId, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
     for (let polls = 1; !this.#stopped; polls++) {
@@ -82,7 +77,7 @@ export class LogChanges {
   }
 
   /** One attempt of `continueLog`. Resolves with undefined if there is no decision yet. */
-  async #poll(shard: number, replica: ReplicaPosition, { polls, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
+  async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
@@ -104,18 +99,18 @@ export class LogChanges {
     }
     // Among the nodes with the most records, the first in the table starts the log.
     const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
-    const isWaiting = (others.isUnresponsive && waitedMs < unresponsiveMsMax) || (isBehind && waitedMs < idleMsMax)
+    const isWaiting = (others.isUnresponsive && waitedMs < absentPeerMs) || (isBehind && waitedMs < takeOverMs)
     // If no in-sync replica returns, an outdated replica is the best one left. A partial replica must not start a log: in-sync replicas
     // that return later would be dropped, and the older records that only they have would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
     const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
     // Save the replica first, because the new log will not contain its records.
-    if (!(await save(shard)) && waitedMs < 2 * idleMsMax) return undefined
+    if (!(await save(shard)) && waitedMs < 2 * takeOverMs) return undefined
     const gone = await this.#gone(shard, row, replica, isThere ? (base ?? 0) : 0)
     // Other nodes may have more records: unresponsive ones, partial replicas that kept going while all in-sync ones were down, and nodes
     // that have yet to drop a replica.
-    const hasMore = (node: number): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
+    const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     if (isThere && base !== undefined)
@@ -132,13 +127,13 @@ export class LogChanges {
    * Determines which records are permanently lost, by comparing the replica with the last applied offset that each live writer knows.
    * @param base the offset that the current log continues from, which bounds the loss; 0 if that log itself is lost.
    */
-  async #gone(shard: number, row: TableRow, { offset }: ReplicaPosition, base: number): Promise<GoneRecords | undefined> {
+  async #gone(shard: ShardId, row: TableRow, { offset }: ReplicaPosition, base: Offset): Promise<GoneRecords | undefined> {
     const { membership, clock, request, appliedTo, newestMs, isTorn } = this.#deps
     const { table, number } = membership
     const others = table.nodes.filter((node) => node.state !== 'left' && node.number !== number && membership.isAlive(node.number))
     const views = await Promise.allSettled(
       others.map(
-        (node) => request(node.number, { kind: 'look', shards: [shard], revision: table.revision }, requestMs) as Promise<PeerView>,
+        (node) => request(node.number, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs) as Promise<PeerView>,
       ),
     )
     const appliedOffsets = views.map((view) => (view.status === 'fulfilled' ? (view.value.applied?.[0] ?? 0) : 0))
@@ -149,7 +144,7 @@ export class LogChanges {
   }
 
   /** Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is trimmed past it. */
-  async #isThere(shard: number, log: number, positions: readonly ReplicaPosition[]): Promise<boolean> {
+  async #isThere(shard: ShardId, log: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
     const offsets = positions.flatMap((one) => (one.log === log ? [one.offset] : []))
     return (
@@ -158,14 +153,14 @@ export class LogChanges {
   }
 
   /** Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones. */
-  async #others(shard: number, { ready, partial = [] }: TableRow): Promise<Others> {
+  async #others(shard: ShardId, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, request } = this.#deps
     const { number, table } = membership
     const positions: OtherPosition[] = []
     const offsets = new Map<number, number>()
     let isUnresponsive = false
-    const poll = async (node: number): Promise<void> => {
-      const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, requestMs)) as PeerView
+    const poll = async (node: NodeId): Promise<void> => {
+      const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)) as PeerView
       const position = view.places?.[0]
       if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return
@@ -189,7 +184,7 @@ export class LogChanges {
 }
 
 /** The last offset up to which a replica has the same records as the current log. */
-export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): number {
+export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): Offset {
   if (log === logOf(row)) return offset
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   const at = logs.findIndex(({ first }) => first === log)

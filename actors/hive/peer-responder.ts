@@ -2,19 +2,22 @@
 // served here: the files are put in a directory under ‹data›/promhive/outgoing, read in pieces, and removed on release.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import type { AdminOrder, CopiedFile, PeerRequest, FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
+import { randomHex } from '../membership/joining.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { operations, type Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
-import { showHinted } from './hint-sender.ts'
+import { addHints } from './hint-sender.ts'
 import { filesBelow } from './replica-fetcher.ts'
 import type { OwnReplicas } from './hive-holders.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
 import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
+import { abandonedMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
@@ -26,8 +29,8 @@ export type PeerResponderDependencies = Readonly<{
   dataDirectory: string
   /** Runs a hive-wide admin command on this node. */
   obey: (order: AdminOrder) => Promise<unknown>
-  baseOf: (shard: number, before: number) => Base | null
-  sentOf: (shard: number) => Uint8Array | null
+  baseOf: (shard: ShardId, before: Offset) => Base | null
+  sentOf: (shard: ShardId) => Uint8Array | null
   /** Number of spooled records that NATS has yet to accept. */
   recordsSpooled: () => number
   /** Fetches blocks that another node had before it joined the hive. */
@@ -43,8 +46,6 @@ const askable = new Map<string, Operation<unknown, unknown>>(
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
-/** A transfer that has not been read for this long is removed when the next one starts. */
-const forgottenMs = 600_000
 /** The other node holds memory while an operation waits here, and this node's queries may be waiting there. So the wait is short. */
 const memoryWaitMs = 2_000
 /** Smaller responses are sent at once, and need not keep their memory reserved. */
@@ -54,11 +55,26 @@ export class PeerResponder {
   readonly #deps: PeerResponderDependencies
   readonly #given = new Map<string, Given>()
   readonly #startMs: number
+  #timer: Timer
 
   constructor(deps: PeerResponderDependencies) {
     this.#deps = deps
     this.#startMs = deps.clock.monotonicMs()
     deps.disk.remove(this.#root)
+    this.#timer = this.#sweepLater()
+  }
+
+  /** Removes transfers that their receivers have abandoned. Their hard links would keep deleted blocks on the disk. */
+  #sweepLater(): Timer {
+    const { clock } = this.#deps
+    return clock.after(abandonedMs, () => {
+      this.#timer = this.#sweepLater()
+      for (const [transferId, { usedMs }] of this.#given) if (clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
+    })
+  }
+
+  stop(): void {
+    this.#timer.cancel()
   }
 
   /** Lets other nodes read these files, for as long as the directory exists. */
@@ -75,7 +91,7 @@ export class PeerResponder {
       case 'ask':
         return this.#runOperation(request, gone)
       case 'early':
-        return showHinted(this.#deps.workers, request)
+        return addHints(this.#deps.workers, request)
       case 'cleanTombstones':
       case 'snapshot':
       case 'startBackup':
@@ -122,7 +138,7 @@ export class PeerResponder {
     })
   }
 
-  async #transferShard(shard: number): Promise<FileTransfer> {
+  async #transferShard(shard: ShardId): Promise<FileTransfer> {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)
@@ -149,11 +165,13 @@ export class PeerResponder {
 
   async #newTransfer(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<FileTransfer> {
     const { disk, random, clock } = this.#deps
-    for (const [transferId, { usedMs }] of this.#given) if (clock.monotonicMs() - usedMs > forgottenMs) this.#release(transferId)
-    const transferId = Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('')
+    const transferId = randomHex(random, 8)
     const directory = `${this.#root}/${transferId}`
     makeDurableDirectory(disk, directory)
-    const files = await write(directory)
+    const files = await write(directory).catch((thrown: unknown) => {
+      disk.remove(directory)
+      throw thrown
+    })
     this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: clock.monotonicMs() })
     return { copy: transferId, files }
   }

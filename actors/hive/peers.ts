@@ -17,6 +17,7 @@ import type { Membership } from '../membership/membership.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
 import { reservationOf } from '../../src/base/query-memory/reservation.ts'
 import { ReservedBody } from '../../src/ports/reserved-body.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
@@ -51,7 +52,7 @@ export class Peers {
   }
 
   /** Throws the other node's error, or UNAVAILABLE if that node is unreachable or stops responding. */
-  async request(node: number, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
+  async request(node: NodeId, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
     const membership = this.#membership
     const { table } = membership
     const peer = nodeOf(table, node)

@@ -12,13 +12,13 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../src/ports/disk.ts'
 import type { LogRecord } from '../../cluster/ports.ts'
+import { pollEveryMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
 /** How long a record may wait in memory before it is written. Its writer keeps it for longer than that (hive-log.ts). */
 export const writeEveryMs = 100
-/** The delay after a failed write. It is longer, because each attempt creates a new file. */
-const retryMs = 1_000
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
 const magic = 0x52524850
@@ -33,7 +33,7 @@ const fileBytesDefault = 16 << 20
 const waitingBytes = 1 << 20
 const waitingBytesMax = 64 << 20
 
-type Entry = LogRecord & Readonly<{ shard: number }>
+type Entry = LogRecord & Readonly<{ shard: ShardId }>
 /** `lasts`: by shard, the file's highest offset, unless a snapshot covers it. */
 type Written = { readonly path: string; readonly lasts: Map<number, number> }
 type Open = { readonly file: DiskFile; size: number; readonly written: Written }
@@ -81,7 +81,7 @@ export class ReceivedRecords {
   }
 
   /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
-  take(shard: number, { offset, publisher, sequence, bytes }: LogRecord): void {
+  take(shard: ShardId, { offset, publisher, sequence, bytes }: LogRecord): void {
     // Skip records that are read again after a node or worker restart, and all records while the disk is too slow.
     if (offset <= (this.#lasts.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
     this.#lasts.set(shard, offset)
@@ -99,7 +99,7 @@ export class ReceivedRecords {
   #writeLater(): void {
     if (this.#isWaiting) return
     this.#isWaiting = true
-    this.#deps.clock.after(this.#hasFailed ? retryMs : writeEveryMs, () => {
+    this.#deps.clock.after(this.#hasFailed ? pollEveryMs : writeEveryMs, () => {
       this.#isWaiting = false
       void this.write()
     })
@@ -174,7 +174,7 @@ export class ReceivedRecords {
   }
 
   /** Called when a snapshot covers a shard up to `offset`. Removes the files that are no longer needed. */
-  saved(shard: number, offset: number): void {
+  saved(shard: ShardId, offset: Offset): void {
     this.#saved.set(shard, offset)
     for (const written of this.#files.slice()) {
       const { lasts } = written
@@ -194,14 +194,14 @@ export class ReceivedRecords {
   }
 
   /** Forgets a shard whose replica is gone: a later replica may begin at another offset. */
-  forget(shard: number): void {
+  forget(shard: ShardId): void {
     this.saved(shard, Infinity)
     this.#saved.delete(shard)
     this.#lasts.delete(shard)
   }
 
   /** The records from `from` on, as far as they follow each other without a gap. */
-  async *read(shard: number, from: number): AsyncGenerator<LogRecord, void, undefined> {
+  async *read(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     if ((this.#lasts.get(shard) ?? 0) < from) return
     await this.write()
     let next = from

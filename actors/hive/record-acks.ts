@@ -9,30 +9,26 @@
 // before it can take an ack, even one for another process, as proof that its own records were applied.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { unresponsiveMs } from '../membership/liveness.ts'
 import { acknowledgerOf, type Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import { supersededBy } from '../storage-shard/shared/refusals.ts'
 import type { HiveLog } from './hive-log.ts'
+import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 /** `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject. */
-export type OnApplied = (shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean) => void
-type Applied = [shard: number, offset: number, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
+export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean) => void
+type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
 /**
  * Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it.
  * Older versions send no `epoch`.
  */
 type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
-/** How long a former leader keeps sending acks. It must be less than `settledMs`, after which queries trust the new leader. */
-const ackGraceMs = 8_000
-
-const unsureMs = 1_100
-const claimedPollMs = 20
 /** The longest that an ack is held. An old leader that still claims the shard by then is connected, and receives the records too. */
 const claimedMsMax = unresponsiveMs + 1_000
 
-const subjectOf = (node: number): string => `hive.applied.${node}`
+const subjectOf = (node: NodeId): string => `hive.applied.${node}`
 
 export class RecordAcks {
   readonly #bus: Bus
@@ -75,20 +71,20 @@ export class RecordAcks {
   }
 
   /** Whether this node currently sends acks for a shard. */
-  acknowledges(shard: number): boolean {
+  acknowledges(shard: ShardId): boolean {
     return (
       acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
     )
   }
 
   /** Called when a local replica has applied a record. Sends the ack if this node is responsible for it. */
-  applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]
     if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
     // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a second.
     if (this.#unsure.push(record) === 1)
-      this.#clock.after(unsureMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
+      this.#clock.after(heartbeatDueMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
   }
 
   #whenUnclaimed(record: Applied): void {
@@ -101,8 +97,8 @@ export class RecordAcks {
     this.#releaseLater(shard)
   }
 
-  #releaseLater(shard: number): void {
-    this.#clock.after(claimedPollMs, () => {
+  #releaseLater(shard: ShardId): void {
+    this.#clock.after(busyPollMs, () => {
       const held = this.#held.get(shard)!
       const untilMs = this.#mustWait(shard) ? this.#clock.monotonicMs() - claimedMsMax : Infinity
       const due = held.splice(0, held.findLastIndex(({ sinceMs }) => sinceMs <= untilMs) + 1)
@@ -112,7 +108,7 @@ export class RecordAcks {
     })
   }
 
-  #mustWait(shard: number): boolean {
+  #mustWait(shard: ShardId): boolean {
     return acknowledgerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
   }
 
@@ -120,7 +116,7 @@ export class RecordAcks {
    * Whether another node may still act as leader. A node that was partitioned together with its NATS server kept receiving its own
    * heartbeats, so after a recent NATS failure, a peer that looked dead may have led this shard until now.
    */
-  #mayBeClaimed(shard: number): boolean {
+  #mayBeClaimed(shard: ShardId): boolean {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false

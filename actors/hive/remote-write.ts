@@ -12,17 +12,17 @@ import { PositionsFile, type PositionStore } from '../remote-write/positions-fil
 import { operations } from '../storage-shard/shared/operations.ts'
 import { encodeSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
+import { pollEveryMs, requestDeadlineMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
   Readonly<{
-    sent: (shard: number) => VersionedValue
+    sent: (shard: ShardId) => VersionedValue
     remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
     /** Metadata of the targets of all nodes. */
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
 
-const pollEveryMs = 1_000
-const beginMsMax = 5_000
 const metadataEveryMs = 5_000
 
 export class HiveRemoteWrite {
@@ -32,7 +32,7 @@ export class HiveRemoteWrite {
   /** Sends only metadata. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
-  #asked: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
+  #metadata: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
   #timer: Timer | null = null
   #unwatch: () => void = () => {}
 
@@ -59,7 +59,7 @@ export class HiveRemoteWrite {
     } else if (this.#senders.length === 0) await this.#begin(config)
   }
 
-  /** Starts the senders and waits up to `beginMsMax` for their first poll. A new endpoint gets the samples appended after that. */
+  /** Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint gets the samples appended after that. */
   async #begin(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, sent, remoteWrite } = this.#deps
     hiveLog.sendAlong(true)
@@ -70,15 +70,15 @@ export class HiveRemoteWrite {
     })
     this.#unwatch = membership.onChange(() => void this.#poll())
     this.#later()
-    await Promise.race([this.#poll(), remoteWrite.clock.sleep(beginMsMax)])
+    await Promise.race([this.#poll(), remoteWrite.clock.sleep(requestDeadlineMs)])
   }
 
   /** Cached briefly, so that all shards share one request. */
   #allMetadata(): Promise<readonly SentMetadata[]> {
     const nowMs = this.#deps.remoteWrite.clock.monotonicMs()
-    if (this.#asked === null || nowMs - this.#asked.atMs > metadataEveryMs)
-      this.#asked = { atMs: nowMs, response: this.#deps.allMetadata() }
-    return this.#asked.response
+    if (this.#metadata === null || nowMs - this.#metadata.atMs > metadataEveryMs)
+      this.#metadata = { atMs: nowMs, response: this.#deps.allMetadata() }
+    return this.#metadata.response
   }
 
   async #poll(): Promise<void> {
@@ -93,19 +93,19 @@ export class HiveRemoteWrite {
   }
 
   /** Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none. */
-  baseOf(shard: number, before: number): Base | null {
+  baseOf(shard: ShardId, before: Offset): Base | null {
     const offset = this.#file.bases(shard).findLast((one) => one < before)
     return offset === undefined ? null : this.#file.readBase(shard, offset)
   }
 
   /** Serves another node the remote-write progress of a shard; null if it is unknown here. */
-  sentOf(shard: number): Uint8Array | null {
+  sentOf(shard: ShardId): Uint8Array | null {
     const known = this.#senders[shard]?.known ?? null
     return known === null ? null : encodeSent(known)
   }
 
   /** Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can start from it. */
-  async begins(shard: number, first: number): Promise<void> {
+  async begins(shard: ShardId, first: Offset): Promise<void> {
     if (this.#senders.length === 0) return
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
     await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
@@ -130,11 +130,11 @@ export class HiveRemoteWrite {
  */
 function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOptions {
   const { queue, metadata, protobufMessage } = options
-  const isBeside = protobufMessage !== 'prometheus.WriteRequest'
+  const isMetadataInline = protobufMessage !== 'prometheus.WriteRequest'
   return {
     ...options,
     queue: { ...queue, minShards: Math.ceil(queue.minShards / shards), maxShards: Math.ceil(queue.maxShards / shards) },
-    metadata: { ...metadata, send: metadata.send && isBeside },
+    metadata: { ...metadata, send: metadata.send && isMetadataInline },
   }
 }
 

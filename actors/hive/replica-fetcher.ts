@@ -10,6 +10,7 @@ import { readMeta } from '../../src/tsdb/block/meta.ts'
 import type { CopiedFile, FileTransfer } from '../../protocols/bus/peer-message.ts'
 import { shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 export type ReplicaFetcherDependencies = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
 
@@ -35,22 +36,19 @@ export class ReplicaFetcher {
    * @param reusesBlocks false if the local blocks may lack samples although their names match those of an in-sync replica.
    */
   async make(
-    shard: number,
-    from: number,
+    shard: ShardId,
+    from: NodeId,
     clear: () => Promise<void>,
     reusesBlocks = true,
-  ): Promise<{ release: () => Promise<void>; until: number }> {
+  ): Promise<{ release: () => Promise<void>; until: Offset }> {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
     const { copy: transferId, files: all, until = 0 } = (await peers.request(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
-    const reused = new Set<string>()
-    for (const [block, own] of Map.groupBy(all, ({ name }) => blockOf(name))) {
-      const path = `${dataDirectory}/${block}`
-      if (block === '' || !disk.exists(path)) continue
-      // Replicas that followed different logs may have different blocks under the same name, so compare the file sizes.
-      if (!isOf(disk, path, shard) || (reusesBlocks && own.every((file) => hasSize(disk, dataDirectory, file)))) reused.add(block)
-    }
-    const files = all.filter(({ name }) => !reused.has(blockOf(name)))
+    // A foreign block belongs to all shards, so it may be here already.
+    const isHereForOthers = (block: string): boolean =>
+      block !== '' && disk.exists(`${dataDirectory}/${block}`) && !isOf(disk, `${dataDirectory}/${block}`, shard)
+    const blocks = [...Map.groupBy(all, ({ name }) => blockOf(name))].filter(([block]) => !isHereForOthers(block))
+    const files = blocks.flatMap(([, own]) => own)
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
     const progress = { fetched: 0, all: files.reduce((sum, { bytes }) => sum + bytes, 0) }
@@ -60,9 +58,10 @@ export class ReplicaFetcher {
       makeDurableDirectory(disk, `${directory}/blocks`)
       const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
+      for (const [block, own] of blocks) if (reusesBlocks && block !== '') this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
       await clear()
-      this.#place(shard, directory, reused)
+      this.#place(shard, directory)
       return { release, until }
     } catch (thrown) {
       await release()
@@ -72,13 +71,35 @@ export class ReplicaFetcher {
     }
   }
 
+  /**
+   * Stages the files of a block that the old replica has too. They are hard-linked at once, because that replica is still running and may
+   * compact the block away during the download.
+   */
+  #reuse(directory: string, files: readonly CopiedFile[]): void {
+    const { disk, dataDirectory } = this.#deps
+    const pathOf = (name: string): string => `${dataDirectory}/${name.slice('blocks/'.length)}`
+    try {
+      // Replicas that followed different logs may have different blocks under the same name, so compare the file sizes.
+      if (!files.every(({ name, bytes }) => disk.stat(pathOf(name)).sizeBytes === bytes)) return
+      for (const { name } of files) {
+        const folder = `${directory}/${name.slice(0, name.lastIndexOf('/'))}`
+        makeDurableDirectory(disk, folder)
+        if (!disk.exists(`${directory}/${name}`)) disk.link(pathOf(name), `${directory}/${name}`)
+        disk.syncDirectory(folder)
+      }
+    } catch (thrown) {
+      // The block is not here, or has just been removed. What is missing is fetched.
+      if (!(thrown instanceof PromhiveError)) throw thrown
+    }
+  }
+
   /** Fetches files from another node into a separate directory. */
-  async fetchGiven(from: number, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
+  async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
     for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
   }
 
   /** Fetches the blocks that another node had before it joined the hive, except those that this node has already. */
-  async bring(from: number, transferId: string, files: readonly CopiedFile[]): Promise<void> {
+  async bring(from: NodeId, transferId: string, files: readonly CopiedFile[]): Promise<void> {
     const { disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${transferId}-${from}`
     const wanted = files.filter(({ name }) => !isHere(disk, dataDirectory, name))
@@ -92,7 +113,7 @@ export class ReplicaFetcher {
     directory: string,
     transferId: string,
     { name, bytes }: CopiedFile,
-    from: number,
+    from: NodeId,
     progress: { fetched: number },
   ): Promise<void> {
     const { peers, disk } = this.#deps
@@ -135,22 +156,19 @@ export class ReplicaFetcher {
   }
 
   /** Removes files that an earlier replica of a shard may have left. */
-  clear(shard: number): void {
+  clear(shard: ShardId): void {
     const { disk, dataDirectory } = this.#deps
     for (const name of blockNames(disk, dataDirectory))
       if (isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
     disk.remove(shardDirectory(dataDirectory, shard))
   }
 
-  #place(shard: number, directory: string, reused: ReadonlySet<string>): void {
+  #place(shard: ShardId, directory: string): void {
     const { disk, dataDirectory } = this.#deps
-    for (const name of blockNames(disk, dataDirectory)) {
-      if (!reused.has(name) && isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
-    }
+    this.clear(shard)
     this.#placeBlocks(directory)
     const own = shardDirectory(dataDirectory, shard)
     makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
-    disk.remove(own)
     disk.rename(`${directory}/shard`, own)
     disk.syncDirectory(`${dataDirectory}/promhive/shards`)
     disk.remove(directory)
@@ -171,11 +189,6 @@ function blockOf(name: string): string {
   return name.startsWith('blocks/') ? name.split('/')[1]! : ''
 }
 
-function hasSize(disk: Disk, dataDirectory: string, { name, bytes }: CopiedFile): boolean {
-  const path = `${dataDirectory}/${name.slice('blocks/'.length)}`
-  return disk.exists(path) && disk.stat(path).sizeBytes === bytes
-}
-
 /** Whether this node already has a file's block. */
 function isHere(disk: Disk, dataDirectory: string, name: string): boolean {
   const block = blockOf(name)
@@ -183,7 +196,7 @@ function isHere(disk: Disk, dataDirectory: string, name: string): boolean {
 }
 
 /** Whether a block belongs to a shard; false if its metadata can't be read. */
-function isOf(disk: Disk, path: string, shard: number): boolean {
+function isOf(disk: Disk, path: string, shard: ShardId): boolean {
   try {
     return readMeta(disk, path).shard?.shard === shard
   } catch {

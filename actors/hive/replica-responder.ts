@@ -10,10 +10,12 @@ import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
-import { showHinted } from './hint-sender.ts'
-import { settledMs, type ReadOptions, type OwnReplicas } from './hive-holders.ts'
+import { addHints } from './hint-sender.ts'
+import type { ReadOptions, OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
+import { replyMs, settledMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
@@ -32,8 +34,6 @@ const patientWaitMs = 10_000
 /** A replica that lacks more records than this is still catching up. */
 const behindMax = 20
 const appliedPollMs = 5
-/** How long `view` waits for NATS to report the end of a log. */
-const viewWaitMs = 1_000
 
 export class ReplicaResponder implements OwnReplicas {
   readonly #deps: ReplicaResponderDependencies
@@ -54,10 +54,10 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
-    return showHinted(this.#deps.workers, { kind: 'early', records: [], after: spooled })
+    return addHints(this.#deps.workers, { kind: 'early', records: [], after: spooled })
   }
 
-  written(shard: number): number {
+  written(shard: ShardId): Offset {
     return this.#deps.hiveLog.written(shard)
   }
 
@@ -73,7 +73,7 @@ export class ReplicaResponder implements OwnReplicas {
     if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
-    workers.hurry(shards)
+    workers.sendDeferred(shards)
     await Promise.all(
       shards.map(async (shard, i) => {
         const { ready, partial = [] } = membership.table.rows[shard]!
@@ -99,7 +99,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /** Returns this node's view of some shards. If NATS does not confirm the end of a log, it reports the highest offset known here. */
-  async view(shards: readonly number[], revision: number): Promise<PeerView> {
+  async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership
     const spooled = await hiveLog.newestSpooled(shards)
@@ -112,7 +112,7 @@ export class ReplicaResponder implements OwnReplicas {
         (end) => (workers.isFollowing(shard) ? { end, isSure: true } : applied),
         () => applied,
       )
-      return Promise.race([confirmed, clock.sleep(viewWaitMs).then(() => applied)])
+      return Promise.race([confirmed, clock.sleep(replyMs).then(() => applied)])
     })
     const { here } = membership
     const found = await Promise.all(ends)
@@ -137,7 +137,7 @@ export class ReplicaResponder implements OwnReplicas {
    * shard's log, because after a partition some logs recover long before others. `isPartitioned` is not enough: a node that is partitioned
    * together with its NATS server still receives its own heartbeats.
    */
-  #mayLack(shard: number): boolean {
+  #mayLack(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
     // Only a gap in both log responses and heartbeats suggests a partition. The first alone means few writes, the second a peer's outage.
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
@@ -145,7 +145,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
-  async #endOf(shard: number, isPatient: boolean): Promise<number> {
+  async #endOf(shard: ShardId, isPatient: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
       return await hiveLog.endOf(shard)
@@ -155,7 +155,7 @@ export class ReplicaResponder implements OwnReplicas {
     }
   }
 
-  async #untilApplied(shard: number, offset: number, waitMs: number): Promise<void> {
+  async #untilApplied(shard: ShardId, offset: Offset, waitMs: number): Promise<void> {
     const { workers, clock } = this.#deps
     for (const endMs = clock.monotonicMs() + waitMs; workers.appliedTo(shard) < offset;) {
       if (clock.monotonicMs() > endMs)
@@ -164,7 +164,7 @@ export class ReplicaResponder implements OwnReplicas {
         })
       await clock.sleep(appliedPollMs)
       // Records that arrived meanwhile would otherwise wait to be applied in a batch.
-      workers.hurry([shard])
+      workers.sendDeferred([shard])
     }
   }
 }

@@ -5,6 +5,7 @@ import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
 import type { RetainedLog } from '../remote-write/manager.ts'
 import type { HiveLog } from './hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 const recentBytesMax = 1 << 20
 /** The minimum size at which a record is counted, because many small records take as long to read as a few large ones. */
@@ -14,7 +15,7 @@ const pollMs = 1_000
 const repeatedRecords = 200
 
 export type SentLogDependencies = Readonly<{
-  shard: number
+  shard: ShardId
   log: SharedLog
   hiveLog: HiveLog
   /** Reads the samples of a lost log from the storage. */
@@ -73,7 +74,7 @@ export class SentLog implements RetainedLog {
     return begin === 1 ? 0 : begin + repeatedRecords
   }
 
-  isRebuilt(offset: number): boolean {
+  isRebuilt(offset: Offset): boolean {
     return offset < this.#deps.hiveLog.beginOf(this.#deps.shard)
   }
 
@@ -87,7 +88,7 @@ export class SentLog implements RetainedLog {
     return (this.end() + 1 - this.first()) * (records === 0 ? recordBytesMin : bytes / records)
   }
 
-  async *read(_shard: number, from: number): AsyncGenerator<LogRecord, void, undefined> {
+  async *read(_shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     let next = from
     for (const record of this.#before) {
       if (record.offset !== next) continue
@@ -118,15 +119,15 @@ export class SentLog implements RetainedLog {
   }
 
   /** The last offset that can be read now. NATS may have newer records that have not arrived yet. */
-  end(): number {
+  end(): Offset {
     return this.#recent.at(-1)?.offset ?? this.#deps.log.end(this.#deps.shard)
   }
 
-  first(): number {
+  first(): Offset {
     return this.#deps.log.first(this.#deps.shard)
   }
 
-  keepFrom(_shard: number, offset: number): Promise<void> {
+  keepFrom(_shard: ShardId, offset: Offset): Promise<void> {
     if (offset > (this.#before.at(-1)?.offset ?? Infinity)) this.#before = []
     if (offset < Infinity) this.#deps.hiveLog.keepFrom(this.#deps.shard, offset)
     return Promise.resolve()

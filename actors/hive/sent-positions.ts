@@ -10,15 +10,16 @@ import type { VersionedValue } from '../../cluster/ports.ts'
 import type { Base } from '../remote-write/announced.ts'
 import type { EndpointPositions } from '../remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../remote-write/positions-file.ts'
+import { retryMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 /** How often positions are stored while nothing is sent. They then only advance past records that need no sending. */
 const idleWriteMs = 30_000
-const retryMs = 500
 const triesMax = 3
 
 type Endpoints = ReadonlyMap<string, EndpointPositions>
 /** `owner` is the sending node; 0 after a clean handover, with no request in flight. */
-export type Sent = Readonly<{ owner: number; endpoints: Endpoints }>
+export type Sent = Readonly<{ owner: NodeId; endpoints: Endpoints }>
 export type Taken = Sent & Readonly<{ version: number }>
 
 const rows = list(list(integer))
@@ -47,7 +48,7 @@ export function neededOf({ endpoints }: Sent): number {
 }
 
 /** Adapts positions to a replacement log that starts at `begin`. In-flight requests from the lost log cannot be repeated unchanged. */
-export function sentInLog(sent: Taken, begin: number): Taken {
+export function sentInLog(sent: Taken, begin: Offset): Taken {
   const all = Array.from(sent.endpoints, ([key, { done, sending }]) => {
     const isLost = done.some((row) => row[0]! < begin)
     return [key, { done, sending: isLost ? done : sending }] as const
@@ -56,9 +57,9 @@ export function sentInLog(sent: Taken, begin: number): Taken {
 }
 
 export type SentPositionsDependencies = Readonly<{
-  shard: number
+  shard: ShardId
   /** This node. */
-  node: number
+  node: NodeId
   value: VersionedValue
   /** Stores the bases: the mappings from series refs to labels at given offsets. */
   file: PositionsFile
@@ -70,7 +71,7 @@ export type SentPositionsDependencies = Readonly<{
 export class SentPositions implements PositionStore {
   readonly #deps: SentPositionsDependencies
   #endpoints: Map<string, EndpointPositions>
-  #owner: number
+  #owner: NodeId
   #version: number
   /** Checksum of the stored value. */
   #check = 0
@@ -180,16 +181,16 @@ export class SentPositions implements PositionStore {
   bases(): number[] {
     return this.#deps.file.bases(this.#deps.shard)
   }
-  readBase(_shard: number, offset: number): Base | null {
+  readBase(_shard: ShardId, offset: Offset): Base | null {
     return this.#deps.file.readBase(this.#deps.shard, offset)
   }
-  writeBase(_shard: number, base: Base, takenMs: number): Promise<void> {
+  writeBase(_shard: ShardId, base: Base, takenMs: number): Promise<void> {
     return this.#deps.file.writeBase(this.#deps.shard, base, takenMs)
   }
-  baseTakenMs(_shard: number, offset: number): number {
+  baseTakenMs(_shard: ShardId, offset: Offset): number {
     return this.#deps.file.baseTakenMs(this.#deps.shard, offset)
   }
-  removeBase(_shard: number, offset: number): void {
+  removeBase(_shard: ShardId, offset: Offset): void {
     this.#deps.file.removeBase(this.#deps.shard, offset)
   }
 }

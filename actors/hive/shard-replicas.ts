@@ -1,6 +1,6 @@
 // Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard with the replica that
-// it holds, and starts the work that `nextStates` lists: create a replica from another node's files, build a partial one from the log,
-// replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
+// it holds, and does the work that replica-machine.ts selects: create a replica from another node's files, build a partial one from the
+// log, replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
 import { logOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -9,6 +9,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { owes, divergenceOf, withBrought, withReturned } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
+import { LifeCycle } from '../runtime/life-cycle.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
@@ -16,6 +17,9 @@ import type { HandedOver } from './hand-over.ts'
 import type { HiveLog } from './hive-log.ts'
 import { sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
+import { replicaMachine, type Held, type Role } from './replica-machine.ts'
+import { busyPollMs, requestDeadlineMs, slowRetryMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 export type ShardReplicasDependencies = Readonly<{
   workers: StorageWorkers
@@ -24,32 +28,16 @@ export type ShardReplicasDependencies = Readonly<{
   log: SharedLog
   fetcher: ReplicaFetcher
   /** Appends the samples that a replica received after an offset to the current log. */
-  handOver: (shard: number, offset: number, isWanted: () => boolean) => Promise<HandedOver>
+  handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
   /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
-  isTorn: (shard: number, offset: number) => boolean
+  isTorn: (shard: ShardId, offset: Offset) => boolean
   peers: Pick<Peers, 'request'>
   clock: Clock
   logger: Logger
 }>
 
-/** This node's role in a shard according to the table. `spare`: it has a partial replica although an in-sync one is alive. */
-type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
-/** The replica that this node holds. `former`: it follows a log that has been replaced. `outdated`: it must be fetched again. */
-type Held = 'nothing' | 'outdated' | 'former' | 'current'
-/** The work in progress on a replica, which always ends in `idle`. `givingWay`: waiting to give up a partial replica. */
-type State = 'idle' | 'making' | 'renewing' | 'demoting' | 'makingPartial' | 'givingWay' | 'dropping'
-
-/** The state that follows `idle`. A replica of a former log waits until log-changes.ts has determined where it continues. */
-const nextStates: Readonly<Record<Role, Readonly<Record<Held, State>>>> = {
-  learning: { nothing: 'making', outdated: 'renewing', former: 'idle', current: 'making' },
-  ready: { nothing: 'demoting', outdated: 'renewing', former: 'idle', current: 'idle' },
-  partial: { nothing: 'makingPartial', outdated: 'renewing', former: 'idle', current: 'idle' },
-  spare: { nothing: 'makingPartial', outdated: 'renewing', former: 'idle', current: 'givingWay' },
-  none: { nothing: 'idle', outdated: 'renewing', former: 'idle', current: 'dropping' },
-}
-
 type Replica = {
-  state: State
+  readonly life: LifeCycle<typeof replicaMachine>
   /** Counts attempts to create or drop the replica, so that a query can detect one that overlapped with it. */
   moves: number
   isOutdated: boolean
@@ -57,11 +45,9 @@ type Replica = {
   isReporting: boolean
 }
 
+type Work = Exclude<Replica['life']['state'], 'idle'>
+
 const transfersAtOnceMax = 2
-const retryMs = 2_000
-/** A replica that takes longer than this to reach the end of the log is considered to be still catching up. */
-const inSyncWaitMs = 5_000
-const catchUpPollMs = 50
 
 export class ShardReplicas {
   readonly #deps: ShardReplicasDependencies
@@ -71,7 +57,12 @@ export class ShardReplicas {
 
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
-    this.#replicas = deps.membership.table.rows.map(() => ({ state: 'idle', moves: 0, isOutdated: false, isReporting: false }))
+    this.#replicas = deps.membership.table.rows.map(() => ({
+      life: new LifeCycle(replicaMachine),
+      moves: 0,
+      isOutdated: false,
+      isReporting: false,
+    }))
     this.#unwatch = deps.membership.onChange(this.#poll)
     this.#poll()
   }
@@ -88,19 +79,18 @@ export class ShardReplicas {
   }
 
   /** Whether this node has a replica that follows the shard's current log. */
-  isInUse(shard: number): boolean {
+  isInUse(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     return workers.holds(shard) && workers.positionOf(shard)?.log === logOf(membership.table.rows[shard]!)
   }
 
   /** Whether a replica is being created or dropped, and cannot serve queries. */
-  isMoving(shard: number): boolean {
-    const { state } = this.#replicas[shard]!
-    return state !== 'idle' && state !== 'givingWay'
+  isMoving(shard: ShardId): boolean {
+    return this.#replicas[shard]!.life.hasTag('moving')
   }
 
   /** Number of times this node has started to create or drop its replica of a shard. */
-  movesOf(shard: number): number {
+  movesOf(shard: ShardId): number {
     return this.#replicas[shard]!.moves
   }
 
@@ -115,7 +105,7 @@ export class ShardReplicas {
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
   }
 
-  #held(shard: number): Held {
+  #held(shard: ShardId): Held {
     if (!this.#deps.workers.holds(shard)) return 'nothing'
     if (this.#replicas[shard]!.isOutdated) return 'outdated'
     return this.isInUse(shard) ? 'current' : 'former'
@@ -129,51 +119,48 @@ export class ShardReplicas {
       // A diverged replica follows the current log but has older samples that the others lack. If two have diverged, the node with the
       // higher number replaces its replica first, so that the other remains as a source.
       const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
-      const isSource = (node: number): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
+      const isSource = (node: NodeId): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
       if (isDiverged && row.ready.some(isSource)) this.#replicas[shard]!.isOutdated = true
       const held = this.#held(shard)
       if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
       if (this.isMoving(shard)) return
-      const next = nextStates[this.#roleIn(row, held)][held]
-      const isCopying = next === 'making' || next === 'renewing'
-      if (isCopying && this.#replicas.filter((_, one) => this.isMoving(one)).length >= transfersAtOnceMax) return
-      if (next !== 'idle' && next !== this.#replicas[shard]!.state) this.#enter(shard, next)
+      const mayCopy = this.#replicas.filter(({ life }) => life.hasTag('moving')).length < transfersAtOnceMax
+      const { life } = this.#replicas[shard]!
+      if (life.send({ type: 'reconcile', role: this.#roleIn(row, held), held, mayCopy })) this.#enter(shard, life.state as Work)
     })
   }
 
-  /** Starts the work of a state. After a failure, waits `retryMs` before checking the table again. */
-  #enter(shard: number, state: Exclude<State, 'idle'>): void {
+  /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
+  #enter(shard: ShardId, state: Work): void {
     const { workers, clock, logger } = this.#deps
     const replica = this.#replicas[shard]!
-    replica.state = state
     if (this.isMoving(shard)) replica.moves++
     this.#work(shard, state)
       .catch(async (thrown: unknown) => {
         if (this.#stopped) return
-        if (state !== 'givingWay')
-          logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
-        await clock.sleep(retryMs)
+        if (state !== 'yielding') logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
+        await clock.sleep(slowRetryMs)
       })
       .finally(() => {
-        // `givingWay` can be superseded by other work, which then owns the state.
-        if (replica.state !== state) return
+        // `yielding` can be superseded by other work, which then owns the state.
+        if (replica.life.state !== state) return
         if (!workers.holds(shard)) replica.isOutdated = false
-        replica.state = 'idle'
+        replica.life.send({ type: 'done' })
         this.#poll()
       })
   }
 
-  #work(shard: number, state: Exclude<State, 'idle'>): Promise<void> {
+  #work(shard: ShardId, state: Work): Promise<void> {
     switch (state) {
-      case 'making':
-        return this.#make(shard)
+      case 'copying':
+        return this.#copy(shard)
       case 'renewing':
         return this.#renew(shard)
       case 'demoting':
         return this.#deps.membership.demote(shard)
-      case 'makingPartial':
-        return this.#makePartial(shard)
-      case 'givingWay':
+      case 'startingPartial':
+        return this.#startPartial(shard)
+      case 'yielding':
         return this.#dropPartial(shard)
       case 'dropping':
         return this.#dropSpare(shard)
@@ -181,7 +168,7 @@ export class ShardReplicas {
   }
 
   /** Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is alive. */
-  async #makePartial(shard: number): Promise<void> {
+  async #startPartial(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, hiveLog, logger } = this.#deps
     await hiveLog.refresh(shard)
     if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
@@ -194,28 +181,28 @@ export class ShardReplicas {
   }
 
   /** Gives up the partial replica once an in-sync one has caught up and responds. */
-  async #dropPartial(shard: number): Promise<void> {
+  async #dropPartial(shard: ShardId): Promise<void> {
     const { membership, clock, logger } = this.#deps
-    if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(retryMs)
+    if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(slowRetryMs)
     logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
     await membership.dropPartial(shard)
   }
 
   /** Records in the table that this node has no more samples of a lost log to contribute. Until then, queries report a gap. */
-  #report(shard: number): void {
+  #report(shard: ShardId): void {
     const replica = this.#replicas[shard]!
     if (replica.isReporting) return
     replica.isReporting = true
     const { membership, clock } = this.#deps
     membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
-      .catch(() => clock.sleep(retryMs))
+      .catch(() => clock.sleep(slowRetryMs))
       .finally(() => {
         replica.isReporting = false
         this.#poll()
       })
   }
 
-  async #isInSyncElsewhere(shard: number): Promise<boolean> {
+  async #isInSyncElsewhere(shard: ShardId): Promise<boolean> {
     const { membership, peers, hiveLog, workers } = this.#deps
     const { end } = await hiveLog.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
@@ -223,16 +210,16 @@ export class ShardReplicas {
     const about = { shards: [shard], offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
       const request = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
-      const response = await peers.request(node, request, inSyncWaitMs).catch(() => null)
+      const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)
       if (response !== null) return true
     }
     return false
   }
 
-  async #make(shard: number): Promise<void> {
+  async #copy(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, log, clock, logger } = this.#deps
     // A partitioned node could not follow the log.
-    while (membership.isPartitioned && !this.#stopped) await clock.sleep(retryMs)
+    while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
     if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
     const startMs = clock.monotonicMs()
     const replica = this.#replicas[shard]!
@@ -269,25 +256,26 @@ export class ShardReplicas {
    * Waits until an existing replica has reached the end of the log or turns out to be outdated. It must not be promoted earlier, because
    * promotion allows other replicas to be dropped.
    */
-  async #catchUp(shard: number): Promise<void> {
+  async #catchUp(shard: ShardId): Promise<void> {
     const { workers, hiveLog, clock } = this.#deps
     const { end } = await hiveLog.refresh(shard)
-    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += catchUpPollMs) {
+    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += busyPollMs) {
       if (this.#held(shard) !== 'current') return
-      if (waitedMs > inSyncWaitMs) throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is still catching up`, { shard })
-      await clock.sleep(catchUpPollMs)
+      if (waitedMs > requestDeadlineMs)
+        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is still catching up`, { shard })
+      await clock.sleep(busyPollMs)
     }
   }
 
   /** Schedules a replica for replacement, because its log was trimmed past it or was replaced. */
-  renew(shard: number): void {
+  renew(shard: ShardId): void {
     this.#replicas[shard]!.isOutdated = true
     this.#poll()
   }
 
-  async #renew(shard: number): Promise<void> {
+  async #renew(shard: ShardId): Promise<void> {
     const { membership, workers, handOver, logger } = this.#deps
-    while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(retryMs)
+    while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(slowRetryMs)
     await membership.demote(shard)
     const position = workers.positionOf(shard)
     if (position === null) throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
@@ -304,12 +292,12 @@ export class ShardReplicas {
     }
     await membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
     const { ready, learning } = membership.table.rows[shard]!
-    if ([...ready, ...learning].includes(membership.number)) return this.#make(shard)
+    if ([...ready, ...learning].includes(membership.number)) return this.#copy(shard)
     await this.#drop(shard, false)
   }
 
   /** Drops a partial or unassigned replica, but only if the log has all its records: otherwise it may hold the only copy of some. */
-  async #dropSpare(shard: number): Promise<void> {
+  async #dropSpare(shard: ShardId): Promise<void> {
     const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.refresh(shard)
     if (end < workers.receivedTo(shard) || !this.isInUse(shard))
@@ -317,7 +305,7 @@ export class ShardReplicas {
     await this.#drop(shard, false)
   }
 
-  async #drop(shard: number, keepsBlocks: boolean): Promise<void> {
+  async #drop(shard: ShardId, keepsBlocks: boolean): Promise<void> {
     const { workers, hiveLog, logger } = this.#deps
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)

@@ -20,9 +20,11 @@ import type { HiveLog } from './hive-log.ts'
 import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
 import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
+import { abandonedMs, absentPeerMs, housekeepingEveryMs, requestDeadlineMs, takeOverMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 export type ShardSenderDependencies = Readonly<{
-  shard: number
+  shard: ShardId
   shards: number
   membership: Membership
   workers: StorageWorkers
@@ -30,25 +32,18 @@ export type ShardSenderDependencies = Readonly<{
   hiveLog: HiveLog
   value: VersionedValue
   file: PositionsFile
-  request: (node: number, request: PeerRequest, timeoutMs: number) => Promise<unknown>
+  request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
   remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
 }>
 
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
 
 const newBaseBytes = 16 << 20
-const standByEveryMs = 10_000
 /** Age at which a new base is written: a node that takes over reads the log from the last base on. */
 const newBaseAgeMs = 600_000
 /** Bases accumulate while a receiver is down. Above this number, every second one is removed. */
 const basesMax = 12
-/** How long to wait for nodes that may know the progress after NATS has lost it. */
-const lostMsMax = 10_000
-const baseDeadlineMs = 5_000
-const forgetMs = 600_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
-/** The longest wait for the previous sender to finish its pending requests and hand over. */
-const handOverMsMax = 30_000
 
 type State =
   /** Ready to take over. `keptMs`: when the bases were last updated. */
@@ -172,7 +167,7 @@ export class ShardSender {
       case 'forget':
         return this.#forgetLater(nowMs)
       case 'standBy':
-        if (state.kind === 'standingBy' && nowMs - state.keptMs < standByEveryMs) return
+        if (state.kind === 'standingBy' && nowMs - state.keptMs < housekeepingEveryMs) return
         this.#state = { kind: 'standingBy', keptMs: nowMs }
         return this.#standBy()
     }
@@ -184,7 +179,7 @@ export class ShardSender {
    */
   #forgetLater(nowMs: number): void {
     const { shard, file } = this.#deps
-    if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < forgetMs) return
+    if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < abandonedMs) return
     if (this.#state.kind === 'away') for (const offset of file.bases(shard)) file.removeBase(shard, offset)
     this.#state = { kind: 'away', sinceMs: nowMs }
   }
@@ -206,7 +201,7 @@ export class ShardSender {
     if (isElsewhere) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
-      if (clock.monotonicMs() - sinceMs < (storedProgress === null ? lostMsMax : handOverMsMax)) return
+      if (clock.monotonicMs() - sinceMs < (storedProgress === null ? absentPeerMs : takeOverMs)) return
     }
     const bases = file.bases(shard)
     // If no node knows the progress, start after the oldest base of the lost log.
@@ -251,7 +246,7 @@ export class ShardSender {
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
-    const responses = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, baseDeadlineMs)))
+    const responses = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, requestDeadlineMs)))
     const known = responses.flatMap((response) =>
       response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
     )
@@ -268,7 +263,7 @@ export class ShardSender {
     const { positions, remoteWrite: sender, log } = this.#state
     const { membership, remoteWrite } = this.#deps
     const isOver = positions.isLost || membership.isPartitioned
-    await sender.stop(isOver ? 0 : Math.min(handOverMsMax / 2, remoteWrite.flushDeadlineMs))
+    await sender.stop(isOver ? 0 : Math.min(takeOverMs / 2, remoteWrite.flushDeadlineMs))
     sender.leave()
     log.close()
     if (isOver) this.#unsaved = positions.taken
@@ -311,7 +306,7 @@ export class ShardSender {
   }
 
   /** Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from another node. */
-  async #ensureBase(needed: number, owner = 0): Promise<void> {
+  async #ensureBase(needed: Offset, owner = 0): Promise<void> {
     const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
     for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
     if (file.bases(shard).length === 0) await this.#takeBase()
@@ -323,7 +318,7 @@ export class ShardSender {
       // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
       try {
-        const base = (await request(node, { kind: 'base', shard, before: needed }, baseDeadlineMs)) as Base | null
+        const base = (await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)) as Base | null
         if (base === null) continue
         await file.writeBase(shard, base, remoteWrite.clock.nowMs())
         return hiveLog.keepFrom(shard, base.offset + 1)
@@ -335,6 +330,6 @@ export class ShardSender {
 }
 
 /** The first offset of the current log that remote write needs. Samples of lost logs are read from storage instead. */
-function neededBy(sent: Sent | null, begin: number): number {
+function neededBy(sent: Sent | null, begin: Offset): number {
   return sent === null ? Infinity : Math.max(begin, neededOf(sent))
 }

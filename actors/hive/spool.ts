@@ -9,6 +9,8 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { markSpooled } from '../../protocols/bus/write-batch.ts'
 import type { RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
+import { logAfterMs, retryMs } from '../membership/timers.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 export type SpoolDependencies = Readonly<{
   /** The spool, on this node's disk. */
@@ -19,13 +21,11 @@ export type SpoolDependencies = Readonly<{
   shards: number
   send: Log['append']
   /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
-  show: (shard: number) => Promise<void>
+  show: (shard: ShardId) => Promise<void>
   clock: Clock
   logger: Logger
 }>
 
-const retryMs = 500
-const warnAfterMs = 10_000
 /** How late spooled samples may reach their shard. If NATS is down for longer, samples are lost. */
 const lateWindowMs = 7 * 86_400_000
 
@@ -33,11 +33,11 @@ const lateWindowMs = 7 * 86_400_000
 type ShardPosition = {
   /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
   sent: number
-  applied: number
+  applied: Offset
   /** Number of records that are being written to the spool, to be sent later. */
   coming: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
-  taken: { spoolOffset: number; offset: number }[]
+  taken: { spoolOffset: number; offset: Offset }[]
   /** Incremented when the shared log is replaced and sending starts over. */
   turn: number
   /** The last record whose writer was notified that it is spooled. */
@@ -45,7 +45,7 @@ type ShardPosition = {
 }
 
 /** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
-async function lastOf(log: Log, shard: number): Promise<RecordId | null> {
+async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
   try {
     for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard)))) return { publisher, sequence }
   } catch {
@@ -75,16 +75,16 @@ export class Spool {
   }
 
   /** Whether spooled records of a shard are still to be sent: newer ones must follow them. */
-  holds(shard: number): boolean {
+  holds(shard: ShardId): boolean {
     return this.#positions[shard]!.coming > 0 || this.#waits(shard)
   }
 
-  #waits(shard: number): boolean {
+  #waits(shard: ShardId): boolean {
     return this.#positions[shard]!.sent < this.#deps.log.end(shard)
   }
 
   /** Whether replicas have applied all spooled records of a shard. */
-  isSettled(shard: number): boolean {
+  isSettled(shard: ShardId): boolean {
     return this.#positions[shard]!.applied === this.#deps.log.end(shard)
   }
 
@@ -99,7 +99,7 @@ export class Spool {
 
   /** Spools a record. @param taken its offset in the shared log if NATS has already accepted it, so that it is only a backup. */
   async keep(
-    shard: number,
+    shard: ShardId,
     record: Uint8Array,
     id: Readonly<{ publisher: number; sequence: number }>,
     taken: number | null = null,
@@ -127,17 +127,17 @@ export class Spool {
   }
 
   /** The last spooled record that was confirmed to its writer; null if replicas have applied all. */
-  async newest(shard: number): Promise<RecordId | null> {
+  async newest(shard: ShardId): Promise<RecordId | null> {
     return this.isSettled(shard) ? null : this.#positions[shard]!.newest
   }
 
   /** The records after an offset of the spool that no replica has applied. */
-  unapplied(shard: number, after: number): AsyncIterable<LogRecord> {
+  unapplied(shard: ShardId, after: number): AsyncIterable<LogRecord> {
     return this.#deps.log.read(shard, Math.max(after, this.#positions[shard]!.applied) + 1)
   }
 
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly. */
-  applied(shard: number, offset: number): void {
+  applied(shard: ShardId, offset: Offset): void {
     const position = this.#positions[shard]!
     const { taken } = position
     if (taken.length === 0 || taken[0]!.offset > offset) return
@@ -147,7 +147,7 @@ export class Spool {
   }
 
   /** Called when a shard's log has been replaced. Resends all records that no replica has applied. */
-  again(shard: number): void {
+  again(shard: ShardId): void {
     const position = this.#positions[shard]!
     position.sent = position.applied
     position.taken = []
@@ -160,7 +160,7 @@ export class Spool {
     if (this.#isWatched) return
     this.#isWatched = true
     const { clock, logger } = this.#deps
-    clock.after(warnAfterMs, () => {
+    clock.after(logAfterMs, () => {
       this.#isWatched = false
       if (this.isEmpty || this.#hasWarned || this.#stopped) return
       this.#hasWarned = true
@@ -168,7 +168,7 @@ export class Spool {
     })
   }
 
-  #begin(shard: number): void {
+  #begin(shard: ShardId): void {
     if (this.#sending.has(shard)) return
     this.#sending.add(shard)
     this.#send(shard)
@@ -183,7 +183,7 @@ export class Spool {
       })
   }
 
-  async #send(shard: number): Promise<void> {
+  async #send(shard: ShardId): Promise<void> {
     const { log, send, clock } = this.#deps
     const position = this.#positions[shard]!
     while (this.#waits(shard)) {

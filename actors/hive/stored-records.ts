@@ -9,6 +9,7 @@ import { labelsKey } from '../../src/model/labels.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { Base } from '../remote-write/announced.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
+import type { Offset } from '../../src/base/ids.ts'
 
 /** The number of offsets at the end of each log's range that are reserved to encode seconds. Real records never reach them. */
 const seconds = 2 ** 30
@@ -21,15 +22,15 @@ const writer = 2 ** 20 * publisherEpochs
 
 export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples after a record. */
-  since: (offset: number) => Promise<Readonly<{ fromMs: number; toMs: number }>>
+  since: (offset: Offset) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
   /** The mapping from series refs to labels when the log before `begin` was lost. Spooled records still use these refs. */
-  base: (begin: number) => Base | null
+  base: (begin: Offset) => Base | null
   /** Older samples are dropped, as in a log. */
   ageMsMax: number
 }>
 
-const secondsBefore = (begin: number): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
+const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
 /**
@@ -40,7 +41,7 @@ const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 100
 export async function* storedRecords(
   { since, samples, base, ageMsMax }: StoredRecordsDependencies,
   from: number,
-  begin: number,
+  begin: Offset,
   life: number,
 ): AsyncGenerator<LogRecord, void, undefined> {
   const offsets = secondsBefore(begin)

@@ -1,15 +1,17 @@
 // Trims the shard logs in NATS. Every node periodically publishes the first offset that it still needs of each shard. The first in-sync
 // node in the shard's table row trims up to the lowest offset of all in-sync and learning replicas, once each of them has published one.
+// No other node needs to take over while that one is down: its own replica holds the log back until the planner has replaced it.
 import { smallest } from '../../src/base/extremes.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
+import { housekeepingEveryMs } from '../membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 const subject = 'hive.needs'
-const reportEveryMs = 10_000
 
 /** First offsets needed, by shard. */
-type Needs = Readonly<{ node: number; needs: readonly (readonly [shard: number, offset: number])[] }>
+type Needs = Readonly<{ node: NodeId; needs: readonly (readonly [shard: ShardId, offset: Offset])[] }>
 
 export type TrimmingDependencies = Readonly<{
   bus: Bus
@@ -17,7 +19,7 @@ export type TrimmingDependencies = Readonly<{
   membership: Membership
   log: Pick<Log, 'trim' | 'first'>
   /** What this node needs. */
-  needs: () => readonly (readonly [shard: number, offset: number])[]
+  needs: () => readonly (readonly [shard: ShardId, offset: Offset])[]
 }>
 
 export class Trimming {
@@ -38,7 +40,7 @@ export class Trimming {
 
   #later(): void {
     if (this.#stopped) return
-    this.#timer = this.#deps.clock.after(reportEveryMs, () => {
+    this.#timer = this.#deps.clock.after(housekeepingEveryMs, () => {
       this.#poll()
       this.#later()
     })

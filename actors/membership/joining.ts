@@ -11,6 +11,8 @@ import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, recordFormats, scopeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable } from './local-table.ts'
+import { pollEveryMs, replyMs } from './timers.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 export type MembershipOptions = Readonly<{
   /** The directory ‹data›/promhive. */
@@ -36,8 +38,6 @@ export type MembershipDependencies = Readonly<{ table: Table; bus: Bus; clock: C
 
 /** Every member responds on this subject, so that a new node does not found a second hive after NATS has lost the table. */
 export const hereSubject = 'hive.here'
-const hereMs = 1_000
-const againMs = 1_000
 const joinDeadlineMs = 60_000
 const nodesMax = 64
 
@@ -45,7 +45,7 @@ const nodesMax = 64
 export async function join(
   options: MembershipOptions,
   deps: MembershipDependencies,
-): Promise<Readonly<{ number: number; localTable: LocalTable }>> {
+): Promise<Readonly<{ number: NodeId; localTable: LocalTable }>> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
   const known = readIdentity(deps.disk, directory)
@@ -171,7 +171,7 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
 /** Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately. */
 async function isAnybodyHere({ bus }: MembershipDependencies): Promise<boolean> {
   try {
-    await bus.request(hereSubject, { body: null }, hereMs)
+    await bus.request(hereSubject, { body: null }, replyMs)
     return true
   } catch (thrown) {
     // UNAVAILABLE means that nobody subscribes. Any other error means that a member subscribes but did not respond.
@@ -197,7 +197,7 @@ async function untilAvailable<T>(
       if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
       if (thrown.message !== logged) logger.warn({ why: thrown.message }, 'NATS is not ready for this node, which waits')
       logged = thrown.message
-      await clock.sleep(againMs)
+      await clock.sleep(pollEveryMs)
     }
   }
 }

@@ -3,12 +3,9 @@
 // are frozen until it reconnects.
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Clock } from '../../src/ports/clock.ts'
+import { partitionedMs, unresponsiveMs } from './timers.ts'
+import type { NodeId, ShardId } from '../../src/base/ids.ts'
 
-/** Time without a heartbeat after which others take over a node's targets and rule groups. */
-export const unresponsiveMs = 5_000
-/** Time without a heartbeat after which a node's replicas are replaced by new ones on other nodes. */
-export const lostMs = 60_000
-const partitionedMs = 3_000
 /** Clock skew is estimated from this many heartbeats, because a stalled NATS server may deliver many of them late, in a burst. */
 const skewHeartbeats = 30
 const skewHeartbeatsMin = 5
@@ -17,13 +14,13 @@ const clockOffMs = 10_000
 
 /** The message that a node sends to the others once per second. */
 export type Heartbeat = Readonly<{
-  number: number
+  number: NodeId
   /** Hash of the configuration in use: only nodes with the same one share work. */
   configuration: string
   /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
   unseen?: readonly string[]
   /** The shards that this node believes it leads. Older versions omit the field. */
-  firsts?: readonly number[]
+  firsts?: readonly ShardId[]
   /** The epoch of the sender's incarnation. Older versions omit the field, and so does a process that is still starting. */
   epoch?: number
   /** Revision of this node's table. Older versions omit the field. */
@@ -37,7 +34,7 @@ type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly si
 
 export class Liveness {
   readonly #clock: Clock
-  readonly #own: number
+  readonly #own: NodeId
   readonly #startMs: number
   readonly #heard = new Map<number, Heard>()
   /** For each shard, when another node last claimed to be its leader. */
@@ -49,7 +46,7 @@ export class Liveness {
   /** By how much the wall clock is ahead of the monotonic one. */
   #leadMs: number
 
-  constructor(clock: Clock, own: number) {
+  constructor(clock: Clock, own: NodeId) {
     this.#clock = clock
     this.#own = own
     this.#startMs = this.#listeningMs = clock.monotonicMs()
@@ -87,33 +84,33 @@ export class Liveness {
   }
 
   /** For how long a node's heartbeats have come without a gap of some seconds; 0 during a gap. */
-  steadyMs(node: number): number {
+  steadyMs(node: NodeId): number {
     const heard = this.#heard.get(node)
     const nowMs = this.#clock.monotonicMs()
     return heard === undefined || nowMs - heard.atMs > partitionedMs ? 0 : nowMs - heard.sinceMs
   }
 
   /** The time since another node last claimed to be the leader of a shard. */
-  unclaimedMs(shard: number): number {
+  unclaimedMs(shard: ShardId): number {
     return this.#clock.monotonicMs() - (this.#claimedMs[shard] ?? -Infinity)
   }
 
-  configurationOf(node: number): string | undefined {
+  configurationOf(node: NodeId): string | undefined {
     return this.#heard.get(node)?.heartbeat.configuration
   }
 
-  unseenBy(node: number): readonly string[] {
+  unseenBy(node: NodeId): readonly string[] {
     return this.#heard.get(node)?.heartbeat.unseen ?? []
   }
 
   /** The shards that a node last claimed to lead; undefined if no heartbeat of it has arrived since this node started or reconnected. */
-  ledShardsOf(node: number): readonly number[] | undefined {
+  ledShardsOf(node: NodeId): readonly number[] | undefined {
     const heard = this.#heard.get(node)
     return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.heartbeat.firsts ?? [])
   }
 
   /** How far a node's wall clock is ahead of this one's, judged by its least delayed recent heartbeat; 0 until enough have arrived. */
-  skewMs(node: number): number {
+  skewMs(node: NodeId): number {
     const skewsMs = this.#heard.get(node)?.skewsMs ?? []
     return skewsMs.length < skewHeartbeatsMin ? 0 : largest(skewsMs)
   }
@@ -127,18 +124,18 @@ export class Liveness {
   }
 
   /** Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later. */
-  lastSignMs(node: number): number {
+  lastSignMs(node: NodeId): number {
     const heartbeat = this.#heard.get(node)?.heartbeat
     return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.skewMs(node)
   }
 
   /** For how long a node has not been working, because it is unresponsive or shutting down. */
-  idleMs(node: number): number {
+  idleMs(node: NodeId): number {
     return node === this.#own ? 0 : this.sinceHeartbeatMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
   }
 
   /** The time since a node's last heartbeat. It stops growing while this node is partitioned, and restarts at 0 on reconnection. */
-  sinceHeartbeatMs(node: number): number {
+  sinceHeartbeatMs(node: NodeId): number {
     if (node === this.#own) return 0
     const untilMs = this.isPartitioned ? this.#partitionedMs! : this.#clock.monotonicMs()
     return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs))

@@ -12,11 +12,11 @@ import { replaceFile, type Disk } from '../../src/ports/disk.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
+import { retryMs } from './timers.ts'
 
 export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
 
 const fileShape = object({ check: count, table: text })
-const retryMs = 500
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
 /** Added to the revision of a restored table, so that members that still change the old table never catch up with it. */

@@ -7,6 +7,8 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { isOlder } from '../../protocols/bus/cluster-table.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
+import { unresponsiveMs } from './timers.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 /**
  * Queries all other members by HTTP, and adopts the newest table among theirs. `hearing` counts the members that are connected to NATS
@@ -14,19 +16,18 @@ import { revisionsAhead, type LocalTable } from './local-table.ts'
  * members whose heartbeats it receives.
  */
 export type FindOthers = () => Promise<
-  Readonly<{ hearing: number; unresponsive: readonly number[]; groups: readonly (readonly number[])[] }>
+  Readonly<{ hearing: number; unresponsive: readonly NodeId[]; groups: readonly (readonly number[])[] }>
 >
 
 /** While NATS has the table, it is read once per this many heartbeats. */
 const pollEvery = 3
 /** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
 const unresponsiveMsMax = 15_000
-const heardMsMax = 5_000
 
 export class LostTable {
   /** Null until this node can send requests to the others. */
   others: FindOthers | null = null
-  readonly #own: number
+  readonly #own: NodeId
   /** The time of each member's last heartbeat that arrived while the table was missing. */
   readonly #heard = new Map<number, number>()
   readonly #localTable: LocalTable
@@ -38,7 +39,7 @@ export class LostTable {
   /** The last time at which the table was found, or the hive seemed to be on other servers. */
   #elsewhereMs: number
 
-  constructor(own: number, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
+  constructor(own: NodeId, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
     this.#own = own
     this.#localTable = localTable
     this.#clock = clock
@@ -46,12 +47,12 @@ export class LostTable {
     this.#elsewhereMs = clock.monotonicMs()
   }
 
-  hear(node: number): void {
+  hear(node: NodeId): void {
     this.#heard.set(node, this.#clock.monotonicMs())
   }
 
   get here(): number[] {
-    const sinceMs = this.#clock.monotonicMs() - heardMsMax
+    const sinceMs = this.#clock.monotonicMs() - unresponsiveMs
     return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
   }
 

@@ -4,6 +4,7 @@
 //   from each of these: superseded, displaced
 import { setup } from 'xstate'
 import type { ClusterTable, NodeState } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 /** Why a process must stop acting as a member. Neither can be undone. */
 export type Fence = 'superseded' | 'displaced'
@@ -33,7 +34,7 @@ export const memberMachine = setup({ types: { events: {} as MemberEvent } }).cre
 })
 
 /** Whether a node has a replica or work. Only admitted nodes assign these, so such a node is an established member. */
-export function isEstablished({ rows, work }: ClusterTable, node: number): boolean {
+export function isEstablished({ rows, work }: ClusterTable, node: NodeId): boolean {
   return work.includes(node) || rows.some(({ ready, learning, partial = [] }) => [...ready, ...learning, ...partial].includes(node))
 }
 
@@ -41,7 +42,7 @@ export function isEstablished({ rows, work }: ClusterTable, node: number): boole
  * Whether a node is admitted without a heartbeat of an established member: it is established itself, or all established members are lost
  * and drained. By draining a lost node, an operator declares that it will not come back.
  */
-export function needsNoAdmission(table: ClusterTable, node: number, isLost: (node: number) => boolean): boolean {
+export function needsNoAdmission(table: ClusterTable, node: NodeId, isLost: (node: NodeId) => boolean): boolean {
   return (
     isEstablished(table, node) ||
     table.nodes.every(({ number, state }) => !isEstablished(table, number) || (state !== 'member' && isLost(number)))

@@ -3,6 +3,7 @@
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
+import type { NodeId, ShardId } from '../../src/base/ids.ts'
 
 /** Says which targets and rule groups this node is responsible for. Their keys are hashed into slots, and each slot has one owner. */
 export interface WorkShare {
@@ -22,21 +23,21 @@ export interface WorkShare {
  * The shard leader, which acknowledges records and answers queries: the first live node with an in-sync replica. If all such nodes are
  * down, returns the first of them; 0 if there is none.
  */
-export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
+export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
   const ready = membership.table.rows[shard]?.ready ?? []
   return ready.find((node) => node === membership.number || membership.isAlive(node)) ?? ready[0] ?? 0
 }
 
 /** The node that acknowledges a shard's records to their writers: its leader, or a live partial replica if the leader is down. */
-export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: number): number {
-  const isThere = (node: number): boolean => node === membership.number || membership.isAlive(node)
+export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
+  const isThere = (node: NodeId): boolean => node === membership.number || membership.isAlive(node)
   const leader = leaderOf(membership, shard)
   return isThere(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isThere) ?? leader)
 }
 
 export interface Membership {
   /** This node's number in the hive. */
-  readonly number: number
+  readonly number: NodeId
   readonly table: ClusterTable
   /** The table's revision, which grows with each change. */
   readonly version: number
@@ -67,25 +68,25 @@ export interface Membership {
   /** Announces that this node has stopped scraping and evaluating rules, so that others take over before its shutdown is complete. */
   endWork?(): void
   /** False once a node has been unresponsive for some seconds. The result is frozen while this node receives no heartbeats at all. */
-  isAlive(node: number): boolean
+  isAlive(node: NodeId): boolean
   /** The time since a node's last heartbeat; 0 for this node. */
-  sinceHeartbeatMs(node: number): number
+  sinceHeartbeatMs(node: NodeId): number
   /** Whether another live node may still believe that it leads a shard, and so answer queries without checking the end of the log. */
-  isClaimed(shard: number): boolean
+  isClaimed(shard: ShardId): boolean
   /** The time since another node's heartbeat last claimed leadership of a shard. */
-  unclaimedMs(shard: number): number
+  unclaimedMs(shard: ShardId): number
   /** Calls the handler when the table changes, or a node stops or resumes its heartbeats. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
   /** Marks this node's replica as in-sync once it has caught up with the log. Does nothing if the node is no longer a learner. */
-  promote(shard: number): Promise<void>
+  promote(shard: ShardId): Promise<void>
   /** Changes a shard's logs in the table (cluster/placement/later-logs.ts). @param step returns null if no change is necessary. */
-  changeLogs?(shard: number, step: (row: TableRow) => TableRow | null): Promise<void>
+  changeLogs?(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through it; otherwise undefined. */
-  readonly here?: readonly number[] | undefined
+  readonly here?: readonly NodeId[] | undefined
   /** Sets the function that queries the other members by HTTP while this node is partitioned. */
   findOthersBy?(others: FindOthers): void
   /** Marks this node as a learner again, because its replica lacks records that the log no longer has and must be rebuilt. */
-  demote(shard: number): Promise<void>
+  demote(shard: ShardId): Promise<void>
   /** Removes this node's partial replica from the table, once an in-sync replica of the shard responds again. */
-  dropPartial(shard: number): Promise<void>
+  dropPartial(shard: ShardId): Promise<void>
 }

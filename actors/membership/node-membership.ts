@@ -25,14 +25,15 @@ import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './me
 import { scopedBus } from './scoped-bus.ts'
 import { hereSubject, join, randomHex, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
-import { Liveness, lostMs, unresponsiveMs, type Heartbeat } from './liveness.ts'
+import { Liveness, type Heartbeat } from './liveness.ts'
 import { leaderOf, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
+import { busyPollMs, heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
+import type { NodeId, ShardId } from '../../src/base/ids.ts'
 
 const heartbeatSubject = 'hive.beat'
-const heartbeatEveryMs = 1_000
 /** How often the planner checks the balance of work while neither the table nor the set of live nodes changes. */
 const levelEveryMs = 30_000
 /** A node that crashes may lose the samples of its last moments, because writes are batched. */
@@ -42,12 +43,11 @@ const changeDeadlineMs = 30_000
 const listenMs = 2 * heartbeatEveryMs
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
-const admissionPollMs = 20
 /** A larger clock skew is logged, because the timestamps of different nodes would not line up. */
 const skewMaxMs = 1_000
 
 export class NodeMembership implements Membership {
-  readonly number: number
+  readonly number: NodeId
   readonly work: OwnWork
   /** Reaches the nodes of this hive, and not those of another one with the same name. */
   readonly bus: Bus
@@ -84,7 +84,7 @@ export class NodeMembership implements Membership {
   readonly #unreached: UnreachedNodes
   #stopped = false
 
-  private constructor(number: number, localTable: LocalTable, options: MembershipOptions, deps: MembershipDependencies) {
+  private constructor(number: NodeId, localTable: LocalTable, options: MembershipOptions, deps: MembershipDependencies) {
     this.number = number
     this.#reachedBy = () => reachedBy(options)
     this.#deps = deps
@@ -111,8 +111,8 @@ export class NodeMembership implements Membership {
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
     const { number, localTable } = await join(options, deps)
     const membership = new NodeMembership(number, localTable, options, deps)
-    for (let waitedMs = 0; membership.#life.state === 'joining' && waitedMs < admissionWaitMs; waitedMs += admissionPollMs)
-      await deps.clock.sleep(admissionPollMs)
+    for (let waitedMs = 0; membership.#life.state === 'joining' && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
+      await deps.clock.sleep(busyPollMs)
     if (membership.#life.state === 'joining')
       deps.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
     return membership
@@ -209,22 +209,22 @@ export class NodeMembership implements Membership {
     this.#localTable.learn(table)
   }
 
-  isAlive(node: number): boolean {
+  isAlive(node: NodeId): boolean {
     return this.sinceHeartbeatMs(node) <= unresponsiveMs
   }
 
-  sinceHeartbeatMs(node: number): number {
+  sinceHeartbeatMs(node: NodeId): number {
     return this.#liveness.sinceHeartbeatMs(node)
   }
 
-  isClaimed(shard: number): boolean {
+  isClaimed(shard: ShardId): boolean {
     if (this.isPartitioned) return false
     const { nodes, rows } = this.table
-    const claims = (node: number): boolean => this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
+    const claims = (node: NodeId): boolean => this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
   }
 
-  unclaimedMs(shard: number): number {
+  unclaimedMs(shard: ShardId): number {
     return this.#liveness.unclaimedMs(shard)
   }
 
@@ -255,7 +255,7 @@ export class NodeMembership implements Membership {
   }
 
   /** The configuration hash under which a node shares work; '' if it does not share any, undefined before its first heartbeat. */
-  configurationOf(node: number): string | undefined {
+  configurationOf(node: NodeId): string | undefined {
     return node === this.number ? this.#shared : this.#liveness.configurationOf(node)
   }
 
@@ -264,7 +264,7 @@ export class NodeMembership implements Membership {
     return workShares(this.table, this.#weights())
   }
 
-  promote(shard: number): Promise<void> {
+  promote(shard: ShardId): Promise<void> {
     const { number } = this
     return this.#changeRow(shard, ({ ready, learning, ...row }) =>
       learning.includes(number)
@@ -273,24 +273,24 @@ export class NodeMembership implements Membership {
     )
   }
 
-  demote(shard: number): Promise<void> {
+  demote(shard: ShardId): Promise<void> {
     const { number } = this
     return this.#changeRow(shard, ({ ready, learning, ...row }) =>
       ready.includes(number) ? { ...row, ready: ready.filter((node) => node !== number), learning: [...learning, number] } : null,
     )
   }
 
-  dropPartial(shard: number): Promise<void> {
+  dropPartial(shard: ShardId): Promise<void> {
     const { number } = this
     return this.#changeRow(shard, (row) => (row.partial?.includes(number) === true ? withoutPartial(row, number) : null))
   }
 
-  changeLogs(shard: number, step: (row: TableRow) => TableRow | null): Promise<void> {
+  changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
     return this.#changeRow(shard, step)
   }
 
   /** Marks a node to leave once others have its shards and work. Throws NOT_FOUND, or BAD_REQUEST for the last member. */
-  async drain(node: number): Promise<void> {
+  async drain(node: NodeId): Promise<void> {
     await this.#setState(node, 'draining')
   }
 
@@ -306,7 +306,7 @@ export class NodeMembership implements Membership {
   }
 
   /** Makes a draining or drained node a member again. */
-  async restore(node: number): Promise<void> {
+  async restore(node: NodeId): Promise<void> {
     await this.#setState(node, 'member')
   }
 
@@ -325,7 +325,7 @@ export class NodeMembership implements Membership {
     this.#localTable.close()
   }
 
-  async #setState(node: number, state: 'draining' | 'member'): Promise<void> {
+  async #setState(node: NodeId, state: 'draining' | 'member'): Promise<void> {
     await this.#localTable.change((table) => {
       const one = nodeOf(table, node)
       if (one === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${node}`, { node })
@@ -336,7 +336,7 @@ export class NodeMembership implements Membership {
     }, changeDeadlineMs)
   }
 
-  #changeRow(shard: number, step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null): Promise<void> {
+  #changeRow(shard: ShardId, step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null): Promise<void> {
     return this.#localTable.change((table) => {
       const row = step(table.rows[shard]!)
       return row === null ? null : { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }
@@ -415,7 +415,7 @@ export class NodeMembership implements Membership {
       .join()
   }
 
-  #works(node: number): boolean {
+  #works(node: NodeId): boolean {
     return !this.#unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
   }
 
@@ -456,12 +456,12 @@ export class NodeMembership implements Membership {
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
   }
 
-  #unseenOf(node: number): readonly string[] {
+  #unseenOf(node: NodeId): readonly string[] {
     return node === this.number ? this.#unseen() : this.#liveness.unseenBy(node)
   }
 
   /** Targets of a job that a node cannot discover are scraped by those that can. */
-  #updateUnseen(sharing: readonly number[]): void {
+  #updateUnseen(sharing: readonly NodeId[]): void {
     const unseen = new Map<string, Set<number>>()
     for (const node of sharing) {
       for (const job of this.#unseenOf(node)) {
@@ -542,11 +542,11 @@ export class NodeMembership implements Membership {
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const isThere = (node: number): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
+    const isThere = (node: NodeId): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
     const rows = planPartial(table, planShards(table, isThere), (node) => this.isAlive(node), isThere)
     assertPlan(table.rows, rows)
     const work = planWork(table, (node) => this.isAlive(node), this.#weights())
-    const holds = (node: number): boolean =>
+    const holds = (node: NodeId): boolean =>
       rows.some(({ ready, learning, partial }) => ready.includes(node) || learning.includes(node) || partial?.includes(node) === true)
     const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !holds(number) && !work.includes(number)
     const nodes = table.nodes.some(isEmpty)

@@ -4,9 +4,10 @@
 // which does less harm than alerting rules that nobody evaluates.
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { unresponsiveMs } from './liveness.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Membership } from './membership.ts'
+import { unresponsiveMs } from './timers.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 export class UnreachedNodes {
   /** Null until this node can send requests to the others. */
@@ -24,11 +25,11 @@ export class UnreachedNodes {
   }
 
   /** Whether a node was found dead, so that others do its work. After the outage, this holds until its next heartbeat arrives. */
-  has(node: number): boolean {
+  has(node: NodeId): boolean {
     return this.#down.has(node)
   }
 
-  hear(node: number): void {
+  hear(node: NodeId): void {
     this.#failingSinceMs.delete(node)
     this.#down.delete(node)
   }

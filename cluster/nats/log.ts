@@ -12,6 +12,7 @@ import type { HiveNames } from './names.ts'
 import { isFull, refusal } from './problem.ts'
 import { encodeRecord, recordHeadBytes, recordMessageBytesMax } from './record.ts'
 import { Streams, unavailable } from './streams.ts'
+import type { Offset, ShardId } from '../../src/base/ids.ts'
 
 /** How long a reader waits for the next record. */
 const readMs = 10_000
@@ -59,7 +60,7 @@ class NatsLog implements SharedLog {
     return Math.min(recordMessageBytesMax, this.#link.payloadBytesMax) - recordHeadBytes
   }
 
-  append(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
+  append(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
     assert(Number.isInteger(shard) && shard >= 0, `shard ${shard}`)
     const refuse = (outcome: AppendOutcome): Promise<AppendOutcome> => Promise.resolve(this.#counts.count(outcome))
     const bytesMax = this.recordBytesMax
@@ -71,7 +72,7 @@ class NatsLog implements SharedLog {
     return work.finally(() => this.#underWay.delete(work))
   }
 
-  async #append(shard: number, message: Uint8Array): Promise<AppendOutcome> {
+  async #append(shard: ShardId, message: Uint8Array): Promise<AppendOutcome> {
     try {
       await this.#ensure(shard)
     } catch (thrown) {
@@ -101,7 +102,7 @@ class NatsLog implements SharedLog {
   }
 
   /** Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for the old one. */
-  #ensure(shard: number, mayBeMade = !this.#expected.has(shard)): Promise<void> {
+  #ensure(shard: ShardId, mayBeMade = !this.#expected.has(shard)): Promise<void> {
     const { streamBytesMax } = this.#link.options
     const config = {
       subjects: [this.#names.logSubject(shard)],
@@ -110,21 +111,21 @@ class NatsLog implements SharedLog {
     return this.#streams.ensure(this.#names.logStream(shard), config, undefined, mayBeMade)
   }
 
-  async refresh(shard: number): Promise<{ first: number; end: number }> {
+  async refresh(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
     const state = await this.#streams.state(this.#names.logStream(shard))
     return this.#ends.refreshed(shard, state === null ? { first: 1, end: 0 } : { first: Math.max(1, state.first_seq), end: state.last_seq })
   }
 
-  async isThere(shard: number): Promise<boolean> {
+  async isThere(shard: ShardId): Promise<boolean> {
     return (await this.#streams.state(this.#names.logStream(shard))) !== null
   }
 
-  expect(shard: number, first: number): void {
+  expect(shard: ShardId, first: Offset): void {
     this.#expected.add(shard)
     this.#ends.begins(shard, first)
   }
 
-  async restart(shard: number, first: number): Promise<void> {
+  async restart(shard: ShardId, first: Offset): Promise<void> {
     await this.#ensure(shard, true)
     const { end } = await this.refresh(shard)
     if (end + 1 < first) {
@@ -133,7 +134,7 @@ class NatsLog implements SharedLog {
     }
   }
 
-  async trim(shard: number, before: number): Promise<void> {
+  async trim(shard: ShardId, before: Offset): Promise<void> {
     const first = Math.min(before, this.#ends.end(shard) + 1)
     if (first <= this.#ends.first(shard)) return
     try {
@@ -144,7 +145,7 @@ class NatsLog implements SharedLog {
     }
   }
 
-  async #purge(shard: number, seq: number): Promise<void> {
+  async #purge(shard: ShardId, seq: number): Promise<void> {
     const name = this.#names.logStream(shard)
     try {
       await this.#link.request(({ streams }) => streams.purge(name, { seq }))
@@ -153,13 +154,13 @@ class NatsLog implements SharedLog {
     }
   }
 
-  follow(shard: number, from: number, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
+  follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
     return this.#feed(shard, from, handler, failed)
   }
 
   #feed(
-    shard: number,
-    from: number,
+    shard: ShardId,
+    from: Offset,
     handler: (record: LogRecord) => void,
     failed: (why: LogReadFailure) => void,
     room?: () => Promise<void>,
@@ -197,11 +198,11 @@ class NatsLog implements SharedLog {
     }
   }
 
-  read(shard: number, from: number): AsyncIterable<LogRecord> {
+  read(shard: ShardId, from: Offset): AsyncIterable<LogRecord> {
     return this.#read(shard, from, this.end(shard))
   }
 
-  async *#read(shard: number, from: number, end: number): AsyncGenerator<LogRecord, void, undefined> {
+  async *#read(shard: ShardId, from: Offset, end: Offset): AsyncGenerator<LogRecord, void, undefined> {
     if (from > end || from < this.first(shard)) {
       const { first, end: last } = await this.refresh(shard)
       if (from > last + 1) throw readFailed(shard, from, { kind: 'regressed', last })
@@ -249,10 +250,10 @@ class NatsLog implements SharedLog {
     }
   }
 
-  end(shard: number): number {
+  end(shard: ShardId): Offset {
     return this.#ends.end(shard)
   }
-  first(shard: number): number {
+  first(shard: ShardId): Offset {
     return this.#ends.first(shard)
   }
 

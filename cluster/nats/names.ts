@@ -11,13 +11,14 @@
 // 0.1 founded have no id there. The table has none either: it is where nodes find their hive.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SentName } from '../ports.ts'
+import type { ShardId } from '../../src/base/ids.ts'
 
 export interface HiveNames {
   readonly hive: string
   /** The prefix of every subject. */
   readonly root: string
-  logSubject(shard: number | '*'): string
-  logStream(shard: number): string
+  logSubject(shard: ShardId | '*'): string
+  logStream(shard: ShardId): string
   /** The shard in a stream's name, null for other streams. */
   shardOf(stream: string): number | null
   readonly tableSubject: string

@@ -33,7 +33,7 @@ export const errorCodeOf = (thrown: unknown): number => (thrown instanceof JetSt
 export class Streams {
   readonly #link: NatsLink
   /** Streams that are known to exist or are being created, so that not every append has to check. */
-  readonly #there = new Map<string, Promise<void>>()
+  readonly #ensured = new Map<string, Promise<void>>()
 
   constructor(link: NatsLink) {
     this.#link = link
@@ -43,7 +43,7 @@ export class Streams {
   async state(name: string): Promise<StreamState | null> {
     try {
       const { state } = await this.#link.request(({ streams }) => streams.info(name))
-      this.#there.set(name, Promise.resolve())
+      this.#ensured.set(name, Promise.resolve())
       return state
     } catch (thrown) {
       if (errorCodeOf(thrown) === streamNotFound) {
@@ -56,7 +56,7 @@ export class Streams {
 
   /** Call this when the stream may be gone, so that the next `ensure` checks again. */
   forget(name: string): void {
-    this.#there.delete(name)
+    this.#ensured.delete(name)
   }
 
   /**
@@ -66,13 +66,13 @@ export class Streams {
    * @throws PromhiveError UNAVAILABLE
    */
   ensure(name: string, config: StreamWanted, bytesWhereRequired?: number, mayBeMade = true): Promise<void> {
-    let there = this.#there.get(name)
-    if (there === undefined) {
-      there = this.#make(name, config, bytesWhereRequired, mayBeMade)
-      this.#there.set(name, there)
-      there.catch(() => this.forget(name))
+    let ensured = this.#ensured.get(name)
+    if (ensured === undefined) {
+      ensured = this.#make(name, config, bytesWhereRequired, mayBeMade)
+      this.#ensured.set(name, ensured)
+      ensured.catch(() => this.forget(name))
     }
-    return there
+    return ensured
   }
 
   /**
@@ -89,7 +89,7 @@ export class Streams {
     try {
       for (let waitMs = 10; ; waitMs = Math.min(waitMs * 2, 250)) {
         const { streams } = this.#link.manager
-        const found = await orSilence(streams.info(name))
+        const found = await orNull(streams.info(name))
         if (found !== null && (found.cluster === undefined || (found.cluster.leader ?? '') !== '')) {
           await this.#resize(found, wanted.max_bytes)
           if (found.config.num_replicas >= replicas) return
@@ -101,7 +101,7 @@ export class Streams {
         if (found === null && !mayBeMade) {
           if ((await this.state(name)) === null) throw new Error('NATS has lost it')
         } else if (found === null) {
-          const made = await orSilence(
+          const made = await orNull(
             streams.add({
               name,
               storage: StorageType.File,
@@ -163,7 +163,7 @@ export class Streams {
 }
 
 /** Returns null if no server responded, or the stream does not exist. */
-async function orSilence<T>(request: Promise<T>): Promise<T | null> {
+async function orNull<T>(request: Promise<T>): Promise<T | null> {
   try {
     return await request
   } catch (thrown) {

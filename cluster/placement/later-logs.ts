@@ -6,9 +6,10 @@
 //   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer records
 import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 /** Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if `lost` was already replaced. */
-export function withNewLog(row: TableRow, node: number, lost: number, next: LaterLog): TableRow | null {
+export function withNewLog(row: TableRow, node: NodeId, lost: number, next: LaterLog): TableRow | null {
   if (logOf(row) !== lost) return null
   const others = [...row.ready, ...row.learning].filter((other) => other !== node)
   // A partial replica belongs to the lost log, so it is dropped. Its node writes its samples to the new log.
@@ -16,7 +17,7 @@ export function withNewLog(row: TableRow, node: number, lost: number, next: Late
 }
 
 /** Bases the newest log on the shorter replica of `node`, because the original base is lost or down. Null if the log was replaced. */
-export function withBase(row: TableRow, node: number, { first, base, gone, owed }: LaterLog): TableRow | null {
+export function withBase(row: TableRow, node: NodeId, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
   const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged } = row.logs!.at(-1)!
   const down = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
@@ -33,13 +34,13 @@ export function withBase(row: TableRow, node: number, { first, base, gone, owed 
 }
 
 /** The records that only a node's diverged replica has: those of `log` after `from`, up to `to`. Null if it has not diverged. */
-export function divergenceOf({ logs = [] }: TableRow, node: number): Readonly<{ log: number; from: number; to: number }> | null {
+export function divergenceOf({ logs = [] }: TableRow, node: NodeId): Readonly<{ log: Offset; from: number; to: number }> | null {
   const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
   return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
 }
 
 /** Counts the records up to an offset, across all logs. A log's records after the base of the next log do not count. */
-function recordsUntil(row: TableRow, offset: number): number {
+function recordsUntil(row: TableRow, offset: Offset): number {
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   let records = 0
   for (let at = logs.length - 1, end = offset; at >= 0; at--) {
@@ -54,11 +55,11 @@ function recordsUntil(row: TableRow, offset: number): number {
 
 export type NewLogBehind = Readonly<{
   /** Offset of the last record in the replica that the new log continues. */
-  offset: number
+  offset: Offset
   /** Time of the newest sample in that replica; -Infinity: it has none. */
   newestMs: number
   /** The last offsets that replicas are known to have applied, according to the live nodes. */
-  applied: readonly number[]
+  applied: readonly Offset[]
   /** Whether the replica was read from a snapshot, and lacks later records that its node had applied. */
   isTorn: boolean
   nowMs: number
@@ -75,7 +76,7 @@ export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, n
 /** Reduces the recorded loss when a replica of a lost log returns with records up to `offset`. Null if that changes nothing. */
 export function withReturned(
   row: TableRow,
-  log: number,
+  log: Offset,
   { offset, newestMs, isTorn }: Pick<NewLogBehind, 'offset' | 'newestMs' | 'isTorn'>,
 ): TableRow | null {
   const { logs = [] } = row
@@ -89,9 +90,9 @@ export function withReturned(
 }
 
 /** Records that a node has written all samples that it owed to the shard's log. Null if it owed none. */
-export function withBrought(row: TableRow, node: number): TableRow | null {
+export function withBrought(row: TableRow, node: NodeId): TableRow | null {
   if (!owes(row, node)) return null
-  const without = <T extends Readonly<{ nodes: readonly number[] }>>(list: T | undefined): T | undefined => {
+  const without = <T extends Readonly<{ nodes: readonly NodeId[] }>>(list: T | undefined): T | undefined => {
     const nodes = list?.nodes.filter((one) => one !== node) ?? []
     return nodes.length > 0 ? { ...list!, nodes } : undefined
   }
@@ -99,7 +100,7 @@ export function withBrought(row: TableRow, node: number): TableRow | null {
   return { ...row, logs }
 }
 
-export function owes({ logs = [] }: TableRow, node: number): boolean {
+export function owes({ logs = [] }: TableRow, node: NodeId): boolean {
   return logs.some(({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true)
 }
 
@@ -108,11 +109,11 @@ export function owes({ logs = [] }: TableRow, node: number): boolean {
  * both removed and down.
  */
 export function owedUntilMs(
-  hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: number): boolean }>,
-  shard: number,
+  hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: NodeId): boolean }>,
+  shard: ShardId,
 ): number {
   const { rows, nodes } = hive.table
-  const isThere = (node: number): boolean => nodes.some(({ number, state }) => number === node && (state !== 'left' || hive.isAlive(node)))
+  const isThere = (node: NodeId): boolean => nodes.some(({ number, state }) => number === node && (state !== 'left' || hive.isAlive(node)))
   return Math.max(
     -Infinity,
     largest((rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))),

@@ -2,6 +2,7 @@
 // from the log alone, which has the new samples and some minutes of older ones. When an in-sync replica returns, it catches up from the
 // same log, and the partial one is dropped.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.
@@ -12,11 +13,11 @@ import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.t
 export function planPartial(
   table: ClusterTable,
   rows: readonly TableRow[],
-  isAlive: (node: number) => boolean,
-  isThere: (node: number) => boolean,
+  isAlive: (node: NodeId) => boolean,
+  isThere: (node: NodeId) => boolean,
 ): readonly TableRow[] {
   const hosts = table.nodes.filter(({ number, state }) => state === 'member' && isAlive(number)).map(({ number }) => number)
-  const isHost = (node: number): boolean => hosts.includes(node)
+  const isHost = (node: NodeId): boolean => hosts.includes(node)
   const members = new Set(table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number))
   // nodes that are being drained count, too: they may have samples that no other node has
   const remaining = new Set(table.nodes.filter(({ state }) => state !== 'left').map(({ number }) => number))
@@ -43,10 +44,10 @@ export function planPartial(
   return planned.some((row, shard) => row !== rows[shard]) ? planned : rows
 }
 
-export function withoutPartial(row: TableRow, node: number): TableRow {
+export function withoutPartial(row: TableRow, node: NodeId): TableRow {
   return withPartial(row, row.partial?.filter((one) => one !== node) ?? [])
 }
 
-function withPartial(row: TableRow, partial: readonly number[]): TableRow {
+function withPartial(row: TableRow, partial: readonly NodeId[]): TableRow {
   return { ...row, partial: partial.length === 0 ? undefined : partial }
 }

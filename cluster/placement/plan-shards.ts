@@ -2,6 +2,7 @@
 // surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
 // and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then balancing replicas and leaders.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/base/ids.ts'
 
 /** The maximum number of replicas that one node builds at the same time. */
 const learningMax = 2
@@ -10,15 +11,15 @@ const learningMax = 2
  * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones on other nodes.
  * @returns the rows; the same array if there is nothing to do.
  */
-export function planShards(table: ClusterTable, isThere: (node: number) => boolean): readonly TableRow[] {
+export function planShards(table: ClusterTable, isThere: (node: NodeId) => boolean): readonly TableRow[] {
   const hosts = table.nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
   if (hosts.length === 0) return table.rows
   const zones = new Map(table.nodes.map(({ number, zone }) => [number, zone]))
   const replicas = Math.min(table.copies, hosts.length)
-  const isHost = (node: number): boolean => hosts.includes(node)
+  const isHost = (node: NodeId): boolean => hosts.includes(node)
   const shards = new Map(hosts.map((node) => [node, 0]))
   const learning = new Map(hosts.map((node) => [node, 0]))
-  const add = (counts: Map<number, number>, node: number, by: number): void => {
+  const add = (counts: Map<number, number>, node: NodeId, by: number): void => {
     const known = counts.get(node)
     if (known !== undefined) counts.set(node, known + by)
   }
@@ -27,14 +28,14 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
     for (const node of row.learning) add(learning, node, 1)
   }
   /** The best node for one more replica: in another zone if possible, then the one with the fewest shards. */
-  const placeFor = (row: TableRow, among: readonly number[]): number | undefined => {
+  const placeFor = (row: TableRow, among: readonly NodeId[]): number | undefined => {
     const holders = [...row.ready, ...row.learning]
     const taken = new Set(holders.filter(isHost).map((node) => zones.get(node)))
     const free = among.filter((node) => !holders.includes(node) && learning.get(node)! < learningMax)
-    const cost = (node: number): number => (taken.has(zones.get(node)) ? table.rows.length : 0) + shards.get(node)!
+    const cost = (node: NodeId): number => (taken.has(zones.get(node)) ? table.rows.length : 0) + shards.get(node)!
     return free.sort((a, b) => cost(a) - cost(b) || a - b)[0]
   }
-  const learn = (row: TableRow, node: number): TableRow => {
+  const learn = (row: TableRow, node: NodeId): TableRow => {
     add(shards, node, 1)
     add(learning, node, 1)
     return { ...row, learning: [...row.learning, node] }
@@ -71,10 +72,10 @@ export function planShards(table: ClusterTable, isThere: (node: number) => boole
 /** Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the two. */
 function partZones(
   rows: readonly TableRow[],
-  hosts: readonly number[],
+  hosts: readonly NodeId[],
   zones: ReadonlyMap<number, string>,
-  learn: (row: TableRow, node: number) => TableRow,
-  placeFor: (row: TableRow, among: readonly number[]) => number | undefined,
+  learn: (row: TableRow, node: NodeId) => TableRow,
+  placeFor: (row: TableRow, among: readonly NodeId[]) => number | undefined,
 ): readonly TableRow[] {
   const parted = rows.map((row) => {
     const taken = new Set(row.ready.map((node) => zones.get(node)))
@@ -89,9 +90,9 @@ function partZones(
 }
 
 /** Makes each node the leader of about equally many shards, because the leader of a shard answers its queries. */
-function balanceLeaders(rows: readonly TableRow[], hosts: readonly number[]): readonly TableRow[] {
+function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[]): readonly TableRow[] {
   const ledShards = new Map(hosts.map((node) => [node, 0]))
-  const count = (node: number): number => ledShards.get(node) ?? 0
+  const count = (node: NodeId): number => ledShards.get(node) ?? 0
   for (const { ready } of rows) ledShards.set(ready[0]!, count(ready[0]!) + 1)
   const shared = rows.slice()
   // Each swap makes the counts more even, so the loop terminates.
@@ -112,8 +113,8 @@ function balanceLeaders(rows: readonly TableRow[], hosts: readonly number[]): re
 }
 
 /** Chooses the surplus replica to remove: preferably one that shares its zone, then the one on the node with the most shards. */
-function mostDispensable(ready: readonly number[], zones: ReadonlyMap<number, string>, shards: ReadonlyMap<number, number>): number {
-  const inZone = (node: number): number => ready.filter((other) => zones.get(other) === zones.get(node)).length
+function mostDispensable(ready: readonly NodeId[], zones: ReadonlyMap<number, string>, shards: ReadonlyMap<number, number>): number {
+  const inZone = (node: NodeId): number => ready.filter((other) => zones.get(other) === zones.get(node)).length
   return ready.toSorted((a, b) => inZone(b) - inZone(a) || shards.get(b)! - shards.get(a)! || b - a)[0]!
 }
 
@@ -123,15 +124,15 @@ function mostDispensable(ready: readonly number[], zones: ReadonlyMap<number, st
  */
 function levelOut(
   rows: readonly TableRow[],
-  hosts: readonly number[],
+  hosts: readonly NodeId[],
   zones: ReadonlyMap<number, string>,
   shards: ReadonlyMap<number, number>,
-  learn: (row: TableRow, node: number) => TableRow,
-  placeFor: (row: TableRow, among: readonly number[]) => number | undefined,
+  learn: (row: TableRow, node: NodeId) => TableRow,
+  placeFor: (row: TableRow, among: readonly NodeId[]) => number | undefined,
 ): readonly TableRow[] {
   const moved = rows.slice()
   const leaving = new Map<number, number>()
-  const load = (node: number): number => shards.get(node)! - (leaving.get(node) ?? 0)
+  const load = (node: NodeId): number => shards.get(node)! - (leaving.get(node) ?? 0)
   for (let moves = 0; moves < learningMax * hosts.length; moves++) {
     const byLoad = hosts.toSorted((a, b) => load(a) - load(b) || a - b)
     const [least, most] = [byLoad[0]!, byLoad.at(-1)!]

@@ -8,6 +8,7 @@
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
+import type { NodeId, Offset } from '../../src/base/ids.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
 const formatOfLaterLogs = 2
@@ -23,7 +24,7 @@ export const recordFormats = { replicaTags: 2, newest: 2 } as const
 export type NodeState = 'member' | 'draining' | 'left'
 export type ClusterNode = Readonly<{
   /** Numbers start at 1 and never change. */
-  number: number
+  number: NodeId
   name: string
   /** Replicas of a shard are placed in different zones if there are several; '' for none. */
   zone: string
@@ -45,13 +46,13 @@ export type Incarnation = Readonly<{ epoch: number; id: string }>
  */
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
 /** Nodes that may hold samples from before `toMs` that a new log lacks. A node is listed until it has appended them to that log. */
-export type OwedSamples = Readonly<{ nodes: readonly number[]; toMs: number }>
+export type OwedSamples = Readonly<{ nodes: readonly NodeId[]; toMs: number }>
 /** Nodes that started a new log after offset `base`, but were down when that log was continued from a shorter replica. */
-export type DivergedReplicas = Readonly<{ nodes: readonly number[]; base: number }>
+export type DivergedReplicas = Readonly<{ nodes: readonly NodeId[]; base: Offset }>
 /** A log that replaces a lost one. It starts at offset `first`, and continues from offset `base` of the previous log. */
 export type LaterLog = Readonly<{
-  first: number
-  base: number
+  first: Offset
+  base: Offset
   gone?: GoneRecords | undefined
   owed?: OwedSamples | undefined
   /** The diverged replicas. */
@@ -59,10 +60,10 @@ export type LaterLog = Readonly<{
 }>
 export type TableRow = Readonly<{
   /** Nodes with an in-sync replica. The first living one is the shard leader. */
-  ready: readonly number[]
+  ready: readonly NodeId[]
   /** Nodes that are building a replica (learners). */
-  learning: readonly number[]
-  partial?: readonly number[] | undefined
+  learning: readonly NodeId[]
+  partial?: readonly NodeId[] | undefined
   /** Logs after the first one, in order; missing if there are none. */
   logs?: readonly LaterLog[] | undefined
 }>
@@ -84,7 +85,7 @@ export type ClusterTable = Readonly<{
   copies: number
   nodes: readonly ClusterNode[]
   rows: readonly TableRow[]
-  work: readonly number[]
+  work: readonly NodeId[]
 }>
 
 const state = textOf((value) => ['member', 'draining', 'left'].includes(value), 'member, draining or left') as Shape<NodeState>
@@ -161,16 +162,16 @@ function refuseNewer(json: unknown): void {
 export const offsetsPerLog = 2 ** 32
 
 /** Picks the first offset of a replacement log. @param chance random in [0, 1), so that two nodes never start the same log. */
-export function nextLog(offset: number, chance: number): number {
+export function nextLog(offset: Offset, chance: number): Offset {
   return (Math.floor(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
 }
 
-export function isLaterLog(offset: number, before: number): boolean {
+export function isLaterLog(offset: Offset, before: Offset): boolean {
   return Math.floor(offset / offsetsPerLog) > Math.floor(before / offsetsPerLog)
 }
 
 /** First offset of a shard's current log, which also identifies this log. */
-export function logOf({ logs }: TableRow): number {
+export function logOf({ logs }: TableRow): Offset {
   return logs?.at(-1)?.first ?? 1
 }
 
@@ -179,7 +180,7 @@ export function allRead({ nodes }: ClusterTable, format: number): boolean {
   return nodes.every(({ state: its, reads = 1 }) => its === 'left' || reads >= format)
 }
 
-export function nodeOf(from: ClusterTable, number: number): ClusterNode | undefined {
+export function nodeOf(from: ClusterTable, number: NodeId): ClusterNode | undefined {
   return from.nodes.find((one) => one.number === number)
 }
 

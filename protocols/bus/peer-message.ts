@@ -3,6 +3,7 @@
 // together, so the names of kinds and fields must not change.
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
+import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -18,9 +19,9 @@ export type PeerRequest =
       kind: 'ask'
       operation: string
       question: unknown
-      shards: readonly number[]
+      shards: readonly ShardId[]
       /** For each of `shards`, the offset that the replica must have applied before it responds. */
-      offsets: readonly number[]
+      offsets: readonly Offset[]
       /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
       isLookedUp: boolean
       /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
@@ -34,31 +35,31 @@ export type PeerRequest =
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
   /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */
-  | Readonly<{ kind: 'copy'; shard: number }>
+  | Readonly<{ kind: 'copy'; shard: ShardId }>
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
   | Readonly<{ kind: 'release'; copy: string }>
   /** Makes a node fetch the blocks that node `from` had before it joined the hive. */
   | Readonly<{ kind: 'bring'; from: number; files: readonly CopiedFile[] }>
   /** Requests the mapping from series refs to labels at an offset below `before`, so that remote write can resume there. */
-  | Readonly<{ kind: 'base'; shard: number; before: number }>
+  | Readonly<{ kind: 'base'; shard: ShardId; before: Offset }>
   /** Requests the node's last known remote-write progress for a shard, after NATS has lost it. */
-  | Readonly<{ kind: 'sent'; shard: number }>
+  | Readonly<{ kind: 'sent'; shard: ShardId }>
   /** Checks that a node is reachable. The response is its uptime in milliseconds, which reveals a restart. */
   | Readonly<{ kind: 'ping' }>
   /** Requests the node's `PeerView` of some shards. It replaces information from NATS when that is unavailable or lost. */
-  | Readonly<{ kind: 'look'; shards: readonly number[]; revision: number }>
+  | Readonly<{ kind: 'look'; shards: readonly ShardId[]; revision: number }>
 
 /** The state of the hive as one node sees it. Lists follow the order of the requested shards. Older versions omit optional fields. */
 export type PeerView = Readonly<{
   /** Whether the node is partitioned from the NATS servers. */
   isCutOff: boolean
   /** The highest offset that a query may already have seen. */
-  ends: readonly number[]
+  ends: readonly Offset[]
   /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */
-  places?: readonly (Readonly<{ log: number; offset: number }> | null)[]
+  places?: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
   /** The last offset that the node wrote, that a replica has applied and that the node cannot resend; 0 if none. */
-  applied?: readonly number[]
+  applied?: readonly Offset[]
   /** Whether NATS has just confirmed the end of the log. */
   isSure?: readonly boolean[]
   /** Whether NATS has lost the log, and the node has yet to determine where its replica continues. */
@@ -72,13 +73,13 @@ export type PeerView = Readonly<{
   /** When NATS last responded to the node. Older versions use this instead of `completeMs`. */
   heardMs?: number
   /** The members that the node is in contact with. Set only if its NATS servers lack the hive's table. */
-  here?: readonly number[]
+  here?: readonly NodeId[]
   /** The newest table that the node knows; null if it is not newer than the requesting node's. */
   table: Uint8Array | null
 }>
 
 /** Identifies a record that its writer has spooled to disk while the log is unavailable. */
-export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: number }>
+export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>
 
 /**
  * Passes spooled records to replicas as hints, so that queries see them before they reach the log. A replica rejects the hints if it lacks
@@ -86,12 +87,12 @@ export type SpooledId = Readonly<{ shard: number; publisher: number; sequence: n
  */
 export type HintRequest = Readonly<{
   kind: 'early'
-  records: readonly Readonly<{ shard: number; record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }> }>[]
+  records: readonly Readonly<{ shard: ShardId; record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }> }>[]
   after?: readonly SpooledId[]
 }>
 
 /** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
-export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly number[]; startMs: number; endMs: number }>
+export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; startMs: number; endMs: number }>
 
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>
@@ -104,7 +105,7 @@ export type CopiedFile = Readonly<{ name: string; bytes: number }>
  * Files offered for download. `copy` is the transfer's id. `until` is the source replica's last offset: records that the files lack up to
  * there must come from the log. Older versions omit it.
  */
-export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: number }>
+export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: Offset }>
 
 /** Finds the Maps anywhere in a type. Messages must have none, because msgpack would decode them as plain objects. */
 export type MapsIn<T> =

@@ -44,10 +44,10 @@ export type AppenderOptions = Readonly<{
   /** The size of the largest record that the log accepts. Default: no limit. */
   recordBytesMax?: number
   /**
-   * Whether all of this node's records for a shard are applied. Set only in a hive, where a lost log may be replaced by one that lacks
-   * series announcements.
+   * The sequence of the oldest record that this node may have to send to a shard again.
+   * Set only in a hive, where a lost log may be replaced by one that lacks series announcements.
    */
-  isSettled?: (shard: number) => boolean
+  resendsFrom?: (shard: number) => number
   /** Requests that all open series of a shard are announced again before its next record. */
   announceAgain?: (shard: number) => void
   /** Why writes other than scrapes are currently rejected; null if they are accepted. */
@@ -106,7 +106,7 @@ export class LogAppender implements Appender {
     this.#sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
     this.#shardBits = 31 - Math.clz32(options.shards)
     this.#outboxes = Array.from({ length: options.shards }, (_, shard) =>
-      newOutbox(shard, options.isSettled !== undefined, options.recordBytesMax),
+      newOutbox(shard, options.resendsFrom !== undefined, options.recordBytesMax),
     )
   }
 
@@ -343,7 +343,7 @@ export class LogAppender implements Appender {
   }
 
   #remember({ shard, sequence, builder, queue, sending }: ShardOutbox, open: OpenSeries, released: readonly number[]): void {
-    if (open.needsTidying && !sending && queue.length === 0 && this.#options.isSettled!(shard)) open.tidy()
+    if (open.needsTidying && !sending && queue.length === 0) open.tidy(this.#options.resendsFrom!(shard))
     open.note({ sequence: sequence + 1, announced: builder.announced(), released })
   }
 

@@ -8,6 +8,8 @@ type Series = Readonly<{ labels: Uint8Array; createdUs: number }>
 
 const tidyBytesMin = 64 << 10
 
+const bytesOf = ({ announced, released }: Entry): number => announced.length + released.length * 4
+
 export class OpenSeries {
   #entries: Entry[] = []
   #bytes = 0
@@ -18,7 +20,7 @@ export class OpenSeries {
   note(entry: Entry): void {
     if (entry.announced.length === 0 && entry.released.length === 0) return
     this.#entries.push(entry)
-    this.#bytes += entry.announced.length + entry.released.length * 4
+    this.#bytes += bytesOf(entry)
   }
 
   /** Whether the entries have grown enough since the last `tidy` that many may be for released series. */
@@ -26,14 +28,15 @@ export class OpenSeries {
     return this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
   }
 
-  /** Drops released series. Call it only when all records are applied, because a record that is sent again may need these series. */
-  tidy(): void {
-    const sequence = this.#entries.at(-1)?.sequence ?? 0
+  /** Drops the series that were released before the record `before`. Earlier records cannot be sent again afterwards. */
+  tidy(before = Infinity): void {
+    const later = this.#entries.filter(({ sequence }) => sequence >= before)
+    const sequence = this.#entries.at(-1 - later.length)?.sequence
+    if (sequence === undefined) return
     const builder = new WriteBatchBuilder()
-    for (const [ref, { labels, createdUs }] of this.#openBefore(Infinity)) builder.announce(ref, labels, createdUs)
-    const announced = builder.announced()
-    this.#entries = [{ sequence, announced, released: [] }]
-    this.#bytes = this.#tidyBytes = announced.length
+    for (const [ref, { labels, createdUs }] of this.#openBefore(before)) builder.announce(ref, labels, createdUs)
+    this.#entries = [{ sequence, announced: builder.announced(), released: [] }, ...later]
+    this.#bytes = this.#tidyBytes = this.#entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
   }
 
   /** Builds records of about `bytesMax` at most that announce all series that were open before the record `sequence`. */

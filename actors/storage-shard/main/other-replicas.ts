@@ -1,28 +1,29 @@
 // What the storage workers (workers.ts) need from the rest of a hive, mainly to recover a replica whose log is truncated, lost or replaced.
 import type { LogRecord } from '../../../cluster/ports.ts'
+import type { Offset, ShardId } from '../../../src/base/ids.ts'
 
 /** The progress of a replica: its last record, in the log that begins at `log`. */
-export type ReplicaPosition = Readonly<{ log: number; offset: number }>
+export type ReplicaPosition = Readonly<{ log: Offset; offset: Offset }>
 
 export interface OtherReplicas {
   /**
    * Called when the log no longer has a shard's next record. Returns true if the shard will be copied from another node, and false if no
    * node has it, in which case the gap is skipped.
    */
-  isCopiedAnew(shard: number): boolean
+  isCopiedAnew(shard: ShardId): boolean
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
-  isInUse(shard: number, log: number): boolean
+  isInUse(shard: ShardId, log: Offset): boolean
   /**
    * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the position from which the
    * replica continues, in the same log or a new one. Null means that it has diverged from the other replicas and will be replaced.
    */
-  continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null>
+  continueLog(shard: ShardId, replica: ReplicaPosition): Promise<ReplicaPosition | null>
   /** Whether this is a partial replica: built only from what the log still contains, while the in-sync replicas are down. */
-  isPartial(shard: number): boolean
+  isPartial(shard: ShardId): boolean
   /** Whether applying a shard's records may be deferred, because another node acks them and serves its queries. */
-  mayWait(shard: number): boolean
+  mayWait(shard: ShardId): boolean
   /** Reads this node's on-disk copy of the records it received, from an offset on, in case NATS has lost them. Never throws. */
-  received(shard: number, from: number): AsyncIterable<LogRecord>
+  received(shard: ShardId, from: Offset): AsyncIterable<LogRecord>
   /** Called when a replica's snapshot covers all records up to this offset. */
-  saved(shard: number, offset: number): void
+  saved(shard: ShardId, offset: Offset): void
 }

@@ -40,14 +40,14 @@ export class WorkerOutbox {
       this.#willHurry = true
       this.#clock.after(waitMs, () => {
         this.#willHurry = false
-        this.hurryAll()
+        this.sendAllDeferred()
       })
     }
     const records = this.#waiting.get(record.shard)
     if (records === undefined) this.#waiting.set(record.shard, [record])
     else records.push(record)
     this.#waitingBytes += record.bytes.length
-    if (this.#waitingBytes > waitBytesMax) this.hurryAll()
+    if (this.#waitingBytes > waitBytesMax) this.sendAllDeferred()
   }
 
   /** The offset of a shard's newest deferred record; undefined if there is none. */
@@ -56,13 +56,13 @@ export class WorkerOutbox {
   }
 
   /** Sends the deferred records of a shard now. */
-  hurry(shard: number): void {
+  sendDeferred(shard: number): void {
     if (!this.#waiting.has(shard)) return
     this.#queueWaiting(shard)
     this.flush()
   }
 
-  hurryAll(): void {
+  sendAllDeferred(): void {
     for (const shard of this.#waiting.keys()) this.#queueWaiting(shard)
     this.flush()
   }

@@ -352,7 +352,7 @@ export class StorageWorkers {
       },
       (why) => {
         if (running.worker !== worker || this.#stopping) return
-        outbox.hurry(shard)
+        outbox.sendDeferred(shard)
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
         if (others !== undefined && (why.kind === 'regressed' || (why.kind === 'truncated' && isLaterLog(why.first, from)))) {
@@ -400,8 +400,8 @@ export class StorageWorkers {
   }
 
   /** Sends the deferred records of these shards to their workers now. */
-  hurry(shards: readonly number[]): void {
-    for (const shard of shards) this.#workerOf(shard).outbox.hurry(shard)
+  sendDeferred(shards: readonly number[]): void {
+    for (const shard of shards) this.#workerOf(shard).outbox.sendDeferred(shard)
   }
 
   #send(running: Running, message: ToWorker, transfer: readonly ArrayBuffer[] = []): void {
@@ -499,7 +499,7 @@ export class StorageWorkers {
     const running = this.#running[worker]!
     if (running.worker === null) return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
     // the request may need samples or series from records that are still deferred
-    if (shards !== null) this.hurry(shards)
+    if (shards !== null) this.sendDeferred(shards)
     const reservation = reservationOf(signal)
     const response = this.#requests.add<A>(worker, signal, (id, slot) =>
       this.#send(running, { kind: 'request', id, slot, reservation: reservation?.slot ?? 0, op, body, shards }, transfer),
@@ -514,7 +514,7 @@ export class StorageWorkers {
 
   /** Sends a request to the worker that owns a shard. */
   requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A> {
-    this.hurry([shard])
+    this.sendDeferred([shard])
     return this.request(this.#workerOf(shard).index, operation, request)
   }
 
@@ -537,7 +537,7 @@ export class StorageWorkers {
     this.#stopping = true
     for (const running of this.#running) {
       for (const held of running.shards.values()) held.unfollow()
-      running.outbox.hurryAll()
+      running.outbox.sendAllDeferred()
     }
     await Promise.allSettled(this.#running.map((running) => this.request(running.index, closeWorker, null)))
     await Promise.all(this.#running.map(async (running) => running.worker?.end()))

@@ -7,8 +7,8 @@ import { planShards } from '../../../cluster/placement/plan-shards.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { goneStatus } from '../../../actors/hive/data-loss-logger.ts'
-import { lostMs } from '../../../actors/membership/liveness.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { lostMs } from '../../../actors/membership/timers.ts'
 
 /**
  * @param replicas asks all nodes for their replicas.

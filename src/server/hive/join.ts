@@ -68,7 +68,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       replicas: flags['cluster.nats-replicas'] || null,
       streamBytesMax: flags['cluster.nats-log-size'] || null,
       name,
-      // a member can start with its stored state while the servers are unavailable
+      // a member can start with its stored state while NATS is unavailable
       patient: disk.exists(`${directory}/member.json`),
       clock,
       logger,
@@ -97,7 +97,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
     const streams = await nats.streamsOf(scopeOf(table))
     const identity = { hive: table.hive, called: flags['cluster.hive'], number }
     nats.link.whenConnected(() => {
-      // a process that started without the servers has not checked this yet
+      // a process that started without NATS has not checked this yet
       const asked = isEarly ? checkIsOnly(nats.bus, identity, dataDirectory) : Promise.resolve()
       void asked
         .catch((thrown: unknown) => logger.error({}, `${messageOf(thrown)}. End this process`))

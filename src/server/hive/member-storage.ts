@@ -59,12 +59,14 @@ import { newestSnapshotOffset, shardDirectory } from '../../../actors/storage-sh
 import type { ReplicaPosition } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
+import { heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../base/ids.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
   log: SharedLog
   /** The shared progress of remote write in a shard. */
-  sent: (shard: number) => VersionedValue
+  sent: (shard: ShardId) => VersionedValue
   membership: Membership
   disk: Disk
   clock: Clock
@@ -77,18 +79,15 @@ export type MemberStorageDependencies = Readonly<{
 const copyBytesPerSecond = 50_000_000
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
-const viewDeadlineMs = 3_000
-/** A node that has been unresponsive for longer has missed a heartbeat. Nodes send one per second. */
-const heartbeatDueMs = 1_100
 const requestBytesMax = 64 << 20
 
 /** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
-function isAlone({ ready }: TableRow, node: number): boolean {
+function isAlone({ ready }: TableRow, node: NodeId): boolean {
   return ready.length === 1 && ready[0] === node
 }
 
 export class MemberStorage implements HivePart {
-  readonly held: readonly number[]
+  readonly held: readonly ShardId[]
   readonly horizon: RetentionHorizon
   readonly #fenced = Promise.withResolvers<Fence>()
   /** Resolves if this process is fenced, once its samples are safe and it should exit. */
@@ -144,7 +143,7 @@ export class MemberStorage implements HivePart {
     this.#found = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
   }
 
-  #isTorn(shard: number, offset: number): boolean {
+  #isTorn(shard: ShardId, offset: Offset): boolean {
     return !this.#hasEnded && this.#received?.isNew !== false && offset <= (this.#found.get(shard) ?? -1)
   }
 
@@ -152,7 +151,7 @@ export class MemberStorage implements HivePart {
     this.#deps.membership.table.rows.forEach((row, shard) => this.#log.use(shard, logOf(row)))
   }
 
-  #renew(shard: number): void {
+  #renew(shard: ShardId): void {
     if (this.#replicas === null) this.#outdated.add(shard)
     else this.#replicas.renew(shard)
   }
@@ -196,37 +195,37 @@ export class MemberStorage implements HivePart {
     return membership.number * publisherEpochs + membership.incarnate(newest)
   }
 
-  applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void {
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void {
     const acknowledge = (): void => this.#acks.applied(shard, offset, refusals, publisher)
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
-    // if this node failed now, the servers might be the only others with this record, so it is written to disk before it is acknowledged
+    // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
     if (this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn)) void this.#received!.writeSoon().then(acknowledge)
     else acknowledge()
   }
 
   /**
-   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that the servers deliver
+   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that NATS delivers
    * it to other nodes, so a single missing heartbeat is enough to assume that these may lack it.
    */
-  #mayBeOnlyReplica(shard: number, isOwn: boolean): boolean {
+  #mayBeOnlyReplica(shard: ShardId, isOwn: boolean): boolean {
     const { membership } = this.#deps
     const { ready } = membership.table.rows[shard]!
-    const hasIt = (node: number): boolean =>
+    const hasIt = (node: NodeId): boolean =>
       node !== membership.number && (isOwn ? membership.sinceHeartbeatMs(node) < heartbeatDueMs : membership.isAlive(node))
     return (isOwn || ready.length > 1) && !ready.some(hasIt)
   }
 
-  isLeader(shard: number): boolean {
+  isLeader(shard: ShardId): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]!.ready[0] === membership.number
   }
 
-  isPartial(shard: number): boolean {
+  isPartial(shard: ShardId): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]!.partial?.includes(membership.number) === true
   }
 
-  isCopiedAnew(shard: number): boolean {
+  isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (membership.table.rows[shard]!.ready.every((node) => node === membership.number)) return false
     logger.warn({ shard }, 'The log no longer contains the records that the replica of a shard lacks: the replica is replaced')
@@ -234,7 +233,7 @@ export class MemberStorage implements HivePart {
     return true
   }
 
-  async *received(shard: number, from: number): AsyncGenerator<LogRecord, void, undefined> {
+  async *received(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     try {
       yield* this.#received!.read(shard, from)
     } catch (thrown) {
@@ -243,23 +242,23 @@ export class MemberStorage implements HivePart {
     }
   }
 
-  saved(shard: number, offset: number): void {
+  saved(shard: ShardId, offset: Offset): void {
     this.#received!.saved(shard, offset)
   }
 
-  mayWait(shard: number): boolean {
+  mayWait(shard: ShardId): boolean {
     return this.#replicas !== null && !this.#acks.acknowledges(shard)
   }
 
-  isInUse(shard: number, log: number): boolean {
+  isInUse(shard: ShardId, log: Offset): boolean {
     return logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
-  continueLog(shard: number, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
+  continueLog(shard: ShardId, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
     return this.#changes.continueLog(shard, replica)
   }
 
-  /** Called if the servers have no table: asks the other members whether they have contact with the hive on other servers. */
+  /** Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers. */
   async #findOthers(): ReturnType<FindOthers> {
     const { membership } = this.#deps
     const { nodes, revision } = membership.table
@@ -305,7 +304,7 @@ export class MemberStorage implements HivePart {
     this.#gone = new DataLossLogger({ membership, clock, logger })
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
-    membership.onChange(() => workers.hurry(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
+    membership.onChange(() => workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
     this.#hints = new HintSender({ spool: this.#spool!, workers, peers, membership, clock })
     for (const shard of this.#outdated) replicas.renew(shard)
     const baseOf: PeerResponderDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
@@ -414,7 +413,7 @@ export class MemberStorage implements HivePart {
     return this.#deps.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
   }
 
-  announceAgain(shard: number): void {
+  announceAgain(shard: ShardId): void {
     this.#log.announceAgain(shard)
   }
 
@@ -433,8 +432,8 @@ export class MemberStorage implements HivePart {
     ]
   }
 
-  isSettled(shard: number): boolean {
-    return this.#log.isSettled(shard)
+  resendsFrom(shard: ShardId): number {
+    return this.#log.resendsFrom(shard)
   }
 
   stop(): void {
@@ -443,6 +442,7 @@ export class MemberStorage implements HivePart {
     this.#hints?.stop()
     this.#gone?.stop()
     this.#brought?.stop()
+    this.#responder?.stop()
     this.#trimming?.stop()
     this.#departedWriters?.stop()
     this.#acks.stop()

@@ -3,11 +3,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Identity } from '../../../actors/membership/identity.ts'
-
-/**
- * If no such process runs, NATS answers immediately. This time is only needed if a process is suspended, or its machine has just failed.
- */
-const responseMs = 1_000
+import { replyMs } from '../../../actors/membership/timers.ts'
 
 const subjectOf = ({ hive, number }: Identity): string => `hive.process.${hive}.${number}`
 
@@ -15,7 +11,7 @@ const subjectOf = ({ hive, number }: Identity): string => `hive.process.${hive}.
 export async function checkIsOnly(bus: Bus, identity: Identity, directory: string): Promise<void> {
   let address: unknown
   try {
-    address = (await bus.request(subjectOf(identity), { body: null }, responseMs)).body
+    address = (await bus.request(subjectOf(identity), { body: null }, replyMs)).body
   } catch (thrown) {
     if (thrown instanceof PromhiveError) return
     throw thrown

@@ -6,6 +6,7 @@ import type { LogAppender, RecordLog } from '../../../actors/storage-shard/main/
 import type { SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
 import type { OtherReplicas } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import type { Offset, ShardId } from '../../base/ids.ts'
 
 /**
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,
@@ -13,25 +14,25 @@ import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/
  */
 export interface HivePart extends OtherReplicas {
   /** The shards of which this node has replicas. */
-  readonly held: readonly number[]
+  readonly held: readonly ShardId[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
   openLog(): Promise<ReadableLog & RecordLog>
   /** Returns this node's number as a publisher, which is higher than all earlier ones. @param newest the highest epoch in its shards. */
   publisher(newest: number): number
-  /** Whether all records that this node has written to a shard have been applied. */
-  isSettled(shard: number): boolean
+  /** The sequence of the oldest record that this node may have to send to a shard again. */
+  resendsFrom(shard: ShardId): number
   /**
    * Called if a replica does not know which series this node's refs stand for: the node then announces them again before the next record.
    */
-  announceAgain(shard: number): void
+  announceAgain(shard: ShardId): void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal(): string | null
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */
-  applied(shard: number, offset: number, refusals: Uint32Array | null, publisher: number): void
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void
   /** Whether this node is the leader of a shard, which triggers work that must be done once. */
-  isLeader(shard: number): boolean
+  isLeader(shard: ShardId): boolean
   /** The time from which all nodes have enough disk space for blocks. */
   readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'publish'>
   /**

@@ -291,7 +291,7 @@ function newAppender(
       forgetMs: hiveForgetMs,
       // shards take samples that are half a window behind their newest one, which may come from a clock that is ahead
       safeAgeMs: options.chunkRangeMs * (1 / 2 - 1 / 8),
-      isSettled: (shard: number) => hive.isSettled(shard),
+      resendsFrom: (shard: number) => hive.resendsFrom(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
       refusal: () => hive.refusal(),
     }),

@@ -173,6 +173,7 @@ it('open series are announced again as they were, before and after their list is
   const open = new OpenSeries()
   const model = new Map<number, string>()
   let compactions = 0
+  const models = new Map<number, string[]>()
   for (let sequence = 1; sequence <= 30; sequence++) {
     const builder = new WriteBatchBuilder()
     for (let ref = rng.below(9); ref < 2000; ref += 1 + rng.below(9)) {
@@ -184,15 +185,19 @@ it('open series are announced again as they were, before and after their list is
     for (const ref of released) model.delete(ref)
     open.note({ sequence, announced: builder.announced(), released })
     if (open.needsTidying) {
-      open.tidy()
+      open.tidy(sequence - 1)
       compactions++
     }
-    const got: string[] = []
-    for (const record of open.recordsBefore(sequence + 1, 10_000, 0))
-      readAnnouncements(decodeWriteBatch(record).announcements, (ref, bytes, from, to, createdUs) =>
-        got.push(`${ref} ${decodeLabels(bytes.subarray(from, to)).join()} ${createdUs}`),
-      )
-    expectSameLines(got.sort(), [...model.values()].sort())
+    models.set(sequence + 1, [...model.values()].sort())
+    // The last two records may still be sent again.
+    for (const before of [sequence - 1, sequence + 1]) {
+      const got: string[] = []
+      for (const record of open.recordsBefore(before, 10_000, 0))
+        readAnnouncements(decodeWriteBatch(record).announcements, (ref, bytes, from, to, createdUs) =>
+          got.push(`${ref} ${decodeLabels(bytes.subarray(from, to)).join()} ${createdUs}`),
+        )
+      expectSameLines(got.sort(), models.get(before) ?? [])
+    }
   }
   expect(compactions).toBeGreaterThan(1)
 })

@@ -33,7 +33,7 @@ it('series that a new replica does not know are announced again', async () => {
   log.keepIn({ holds: () => false, applied() {}, keep: async () => ({}) })
   const appender = new LogAppender({
     log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 1_000, outstandingBytesMax: 1 << 20,
-    isSettled: () => true, announceAgain: (shard) => log.announceAgain(shard),
+    resendsFrom: () => Infinity, announceAgain: (shard) => log.announceAgain(shard),
   }) // prettier-ignore
   log.announceBy(appender)
   const handles = Uint32Array.of(appender.open(['a', '1']), appender.open(['a', '2']))

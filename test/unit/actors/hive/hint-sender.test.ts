@@ -1,7 +1,7 @@
 // While the log is down, a writer hears that its record is kept when readers see it, and waits for no node that is unresponsive.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { HintSender, showHinted } from '../../../../actors/hive/hint-sender.ts'
+import { HintSender, addHints } from '../../../../actors/hive/hint-sender.ts'
 
 /** Node 1 writes, and all three nodes have the shard. */
 function hive(recordBytes = 10) {
@@ -25,7 +25,7 @@ function hive(recordBytes = 10) {
         world.requests++
         await clock.sleep(node === world.unresponsive ? 5_000 : 20)
         if (node === world.unresponsive) throw new Error('no answer')
-        return showHinted(workersOf(node), request)
+        return addHints(workersOf(node), request)
       },
     },
     membership: { number: 1, table: { rows: [{ ready: [1, 2, 3] }] }, isAlive: () => true },

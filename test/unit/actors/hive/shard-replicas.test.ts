@@ -36,7 +36,7 @@ function node(rows, held, changes = {}) {
     isFollowing: () => true,
     appliedTo: () => 5,
     receivedTo: () => 5,
-    hurry: () => {},
+    sendDeferred: () => {},
     requestAbout: (_, { name }) => clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
   }
   const fetcher = {
