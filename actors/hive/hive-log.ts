@@ -14,6 +14,8 @@ import type { RecordLog } from '../storage-shard/main/appender.ts'
 import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 import { ConfirmedEnds } from './confirmed-ends.ts'
 import type { ReceivedRecords } from './received-records.ts'
+import type { OpenSeries } from '../storage-shard/main/open-series.ts'
+import type { SpooledSeries } from './spooled-series.ts'
 import type { Spool } from './spool.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { partitionedMs, unresponsiveMs } from '../membership/timers.ts'
@@ -33,7 +35,7 @@ type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: numbe
 /** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
 export interface Announcer {
   readonly publisher: number
-  announcementsBefore(shard: ShardId, sequence: number): Uint8Array[]
+  openSeries(shard: ShardId): OpenSeries
   /** Called when a log that starts at `first` has replaced a lost one. Records in the lost log get no ack; they are resent. */
   replaced(shard: ShardId, first: Offset): void
 }
@@ -58,6 +60,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #forgotten: number[] = []
   #isWatching = false
   #spool: Spool | null = null
+  #series: SpooledSeries | null = null
   #received: ReceivedRecords | null = null
   #announcer: Announcer | null = null
   /** By shard: first offset of the current log. */
@@ -66,8 +69,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #resends: number[] = []
   /** The id under which this node's records are sent, if not its own. */
   #alias: number | null = null
-  /** Shards whose series must be announced again, because the log was replaced or a replica started in the middle of it. */
-  readonly #unannounced = new Set<number>()
+  /** By shard: the publisher whose open series the log's replicas know. Any other one announces them before its next record. */
+  readonly #announced = new Map<ShardId, number>()
   /** Called when this node no longer needs the oldest records of a log. */
   onNeeds: () => void = () => {}
   /** Number of appends that NATS did not accept. */
@@ -169,8 +172,16 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     // The record that was sent may still arrive after newer samples from other writers, and its samples would be rejected as too old. The
     // spooled one is allowed to be late, so it gets its own sequence number and is not dropped as a duplicate. Records with deletions keep
     // their number, because they must not be applied twice.
-    const spooled = await spool.keep(shard, record, isRepeatable(record) ? { publisher, sequence: id.sequence * 2 + 1 } : first)
+    const spooled = await this.#keep(shard, record, isRepeatable(record) ? { publisher, sequence: id.sequence * 2 + 1 } : first)
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
+  }
+
+  /** Spools a record, together with the announcements that it depends on. */
+  async #keep(...[shard, ...record]: Parameters<Spool['keep']>): Promise<AppendOutcome> {
+    const [spool, announcer] = [this.#spool!, this.#announcer]
+    const isSpoolEmpty = spool.isSettled(shard) && !spool.holds(shard)
+    const saving = announcer && this.#series?.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)
+    return (await Promise.all([spool.keep(shard, ...record), saving]))[0]
   }
 
   #accepted(shard: ShardId, unacked: SentRecord): void {
@@ -207,7 +218,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (unacked.length === 0) return
     const resends = this.#resends[shard]
     const keep = ({ record, offset }: SentRecord): Promise<AppendOutcome> =>
-      this.#spool!.keep(shard, record.bytes, record, offset < Infinity ? offset : null)
+      this.#keep(shard, record.bytes, record, offset < Infinity ? offset : null)
     const outcomes = await Promise.all(unacked.map(keep))
     // Queries see these records as hints now, and need not wait for NATS to deliver them.
     if (this.#written[shard] === unacked.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
@@ -252,7 +263,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** Announces the open series again, and resends the given applied records and all unapplied ones. Resolves when they are spooled. */
   #resend(shard: ShardId, applied: readonly SentRecord[] = []): Promise<void> {
     this.#resends[shard] = (this.#resends[shard] ?? 0) + 1
-    this.#unannounced.add(shard)
+    this.#announced.delete(shard)
     this.#written[shard] = 0
     this.#spool?.again(shard)
     this.#unacked[shard] = [...applied, ...(this.#unacked[shard] ?? [])].map((one) => ({ ...one, offset: Infinity }))
@@ -277,8 +288,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const records: HintedRecord[] = []
     for await (const record of this.#spool!.unapplied(shard, 0)) records.push(record)
     for (const { record } of this.#unacked[shard] ?? []) records.push(record)
-    const at = records.findIndex(({ publisher }) => publisher === this.#announcer?.publisher)
-    return at < 0 ? records : [...records.slice(0, at), ...this.#announcementsFor(shard, records[at]!), ...records.slice(at)]
+    return records.flatMap((record, i) =>
+      record.publisher === records[i - 1]?.publisher ? [record] : [...this.#announcementsFor(shard, record), record],
+    )
   }
 
   /** First offset of a shard's current log. */
@@ -288,7 +300,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Makes the next append announce this node's open series again, for a replica that does not know them. */
   announceAgain(shard: ShardId): void {
-    this.#unannounced.add(shard)
+    this.#announced.delete(shard)
   }
 
   /** The appender's sequence of the oldest record that is kept for resending; Infinity if there is none, 0 if the spool has some. */
@@ -319,7 +331,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const startMs = this.#clock.monotonicMs()
     const isOwn = id.publisher === this.#announcer?.publisher
     const publisher = isOwn ? (this.#alias ?? id.publisher) : id.publisher
-    const failed = isOwn && this.#unannounced.has(shard) ? await this.#announce(shard, id, publisher) : null
+    const failed = this.#announced.get(shard) === id.publisher ? null : await this.#announce(shard, id, publisher)
     const outcome = failed ?? (await this.#log.append(shard, record, { publisher, sequence: id.sequence }))
     const isAnswered = outcome.kind === 'ok' || outcome.kind === 'full'
     this.#noteResponse(isAnswered)
@@ -337,12 +349,15 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       const outcome = await this.#log.append(shard, bytes, { publisher, sequence })
       if (outcome.kind !== 'ok') return outcome
     }
-    if (resends === this.#resends[shard]) this.#unannounced.delete(shard)
+    // The record must not follow announcements that may have gone to a lost log.
+    if (resends !== this.#resends[shard]) return { kind: 'unavailable', why: 'the log has just been replaced' }
+    this.#announced.set(shard, id.publisher)
     return null
   }
 
   #announcementsFor(shard: ShardId, { publisher, sequence }: RecordId): HintedRecord[] {
-    const records = this.#announcer!.announcementsBefore(shard, Math.floor(sequence / 2))
+    const open = publisher === this.#announcer?.publisher ? this.#announcer.openSeries(shard) : this.#series?.earlier(shard, publisher)
+    const records = open?.recordsBefore(Math.floor(sequence / 2), this.#log.recordBytesMax / 2, this.#clock.nowMs()) ?? []
     // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
     return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
   }
@@ -363,7 +378,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
 
-  keepIn(spool: Spool, received: ReceivedRecords): void {
+  keepIn(spool: Spool, received: ReceivedRecords, series: SpooledSeries | null = null): void {
+    this.#series = series
     this.#spool = spool
     this.#received = received
   }
@@ -433,6 +449,6 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   async close(): Promise<void> {
     if (this.#spool === null) return
     await Promise.all(this.#unacked.map((_, shard) => this.#spoolUnacked(shard)))
-    await Promise.all([this.#spool.close(), this.#received?.close()])
+    await Promise.all([this.#spool.close(), this.#received?.close(), this.#series?.close()])
   }
 }

@@ -351,9 +351,9 @@ export class LogAppender implements Appender {
     return this.#options.publisher
   }
 
-  /** Builds records that announce all series of a shard that were open before the record `sequence`. */
-  announcementsBefore(shard: number, sequence: number): Uint8Array[] {
-    return this.#outboxes[shard]!.open!.recordsBefore(sequence, this.#sealBytes, this.#options.clock.nowMs())
+  /** The series that this node has announced to a shard. Only in a hive. */
+  openSeries(shard: number): OpenSeries {
+    return this.#outboxes[shard]!.open!
   }
 
   /**

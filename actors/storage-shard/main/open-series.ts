@@ -3,21 +3,26 @@
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 
-type Entry = Readonly<{ sequence: number; announced: Uint8Array; released: readonly number[] }>
+/** The series that one record announces and releases. */
+export type OpenSeriesEntry = Readonly<{ sequence: number; announced: Uint8Array; released: readonly number[] }>
 type Series = Readonly<{ labels: Uint8Array; createdUs: number }>
 
 const tidyBytesMin = 64 << 10
 
-const bytesOf = ({ announced, released }: Entry): number => announced.length + released.length * 4
+const bytesOf = ({ announced, released }: OpenSeriesEntry): number => announced.length + released.length * 4
 
 export class OpenSeries {
-  #entries: Entry[] = []
+  #entries: OpenSeriesEntry[] = []
   #bytes = 0
   /** Size after the last `tidy`. */
   #tidyBytes = 0
 
+  get entries(): readonly OpenSeriesEntry[] {
+    return this.#entries
+  }
+
   /** Remembers which series a record announces and releases. */
-  note(entry: Entry): void {
+  note(entry: OpenSeriesEntry): void {
     if (entry.announced.length === 0 && entry.released.length === 0) return
     this.#entries.push(entry)
     this.#bytes += bytesOf(entry)

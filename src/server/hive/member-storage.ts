@@ -46,6 +46,7 @@ import { HiveRemoteWrite } from '../../../actors/hive/remote-write.ts'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
 import { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
 import { Spool } from '../../../actors/hive/spool.ts'
+import { SpooledSeries } from '../../../actors/hive/spooled-series.ts'
 import { ShardReplicas } from '../../../actors/hive/shard-replicas.ts'
 import { Trimming } from '../../../actors/hive/trimming.ts'
 import { collectWindow } from '../../../actors/hive/window-collector.ts'
@@ -172,6 +173,11 @@ export class MemberStorage implements HivePart {
       }),
     )
     const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
+    const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
+    await series.load(
+      [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
+      logger,
+    )
     this.#received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
     this.#spool = new Spool({
       log: spoolLog,
@@ -183,7 +189,7 @@ export class MemberStorage implements HivePart {
       clock,
       logger,
     })
-    this.#log.keepIn(this.#spool, this.#received)
+    this.#log.keepIn(this.#spool, this.#received, series)
     const failed = results.find((result) => result.status === 'rejected')
     if (failed !== undefined)
       logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
