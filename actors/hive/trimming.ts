@@ -48,6 +48,8 @@ export class Trimming {
 
   #poll(): void {
     const { bus, membership, log, needs } = this.#deps
+    // A superseded process does not know what its node needs now.
+    if (membership.fence !== null) return
     const own = { node: membership.number, needs: needs() } satisfies Needs
     this.#needs.set(own.node, new Map(own.needs))
     bus.publish(subject, { body: own })
