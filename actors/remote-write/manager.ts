@@ -257,15 +257,15 @@ export class RemoteWrite {
         // The disk may be full, which the next save logs. The only harm is that more requests are resent after a crash.
       }
     }
-    const isBeside = options.metadata.send && options.protobufMessage !== 'prometheus.WriteRequest'
+    const isMetadataInline = options.metadata.send && options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
-    const beside = isBeside ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
+    const beside = isMetadataInline ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const start = (wanted: EndpointPositions): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
       return new Endpoint({ options, relabel, log, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
     }
     const metadata =
-      options.metadata.send && !isBeside
+      options.metadata.send && !isMetadataInline
         ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
         : null
     running = { key, identity, start, client, metadata, metrics, endpoint: start(positions ?? { done: [now], sending: [now] }) }

@@ -51,7 +51,7 @@ type Context = RuleGroupInput &
     isBehind: boolean
     stopping: boolean
     /** Called at the end of the running evaluation, if that was requested by a user. */
-    asker: (() => void) | null
+    onEvaluated: (() => void) | null
   }
 
 function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
@@ -109,7 +109,7 @@ export const ruleGroup = setup({
       if (passed > 1) work.missed(passed - 1)
       return { slotMs: latest, evaluations: evaluations + 1, isBehind: passed > 1 }
     }),
-    answer: ({ context }) => context.asker?.(),
+    answer: ({ context }) => context.onEvaluated?.(),
     endEarly: assign(({ context }) => {
       context.work.stop()
       return { stopping: true }
@@ -138,7 +138,7 @@ export const ruleGroup = setup({
     lookups: 0,
     isBehind: false,
     stopping: false,
-    asker: null,
+    onEvaluated: null,
   }),
   initial: 'starting',
   states: {
@@ -163,7 +163,7 @@ export const ruleGroup = setup({
       },
     },
     waiting: {
-      on: { stop: 'stopped', evaluate: { target: 'answering', actions: assign({ asker: ({ event }) => event.done }) } },
+      on: { stop: 'stopped', evaluate: { target: 'answering', actions: assign({ onEvaluated: ({ event }) => event.done }) } },
       after: {
         untilSlot: [
           { guard: 'slotsHavePassed', target: 'lookingBack', actions: 'fallBack' },

@@ -273,7 +273,7 @@ export class RuleManager {
         if (failed !== null) {
           group.state = group.state.successor(this.#environment, !failed.again)
           // If a user requested the evaluation that failed, that request must not be left waiting.
-          failed.snapshot.context.asker?.()
+          failed.snapshot.context.onEvaluated?.()
         }
         return {
           work: group.state,

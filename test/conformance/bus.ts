@@ -97,7 +97,7 @@ export function busConformance(name: string, open: () => Promise<BusWorld>): voi
       expect(wanted!()).toBe(false)
     })
 
-    test('throws at the asker what the responder failed with', async ({ a, b, settle, run }) => {
+    test('throws at the requester what the responder failed with', async ({ a, b, settle, run }) => {
       b.subscribe('fails', (_, reply) => reply.fail(new PromhiveError('QUERY_LIMIT', 'too many', { limit: 5 })))
       b.subscribe('throws', () => {
         throw new Error('BUG: oops')

@@ -5,9 +5,9 @@ import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
+import { launcherOf, releases } from '../support/releases.ts'
 
-const released = '494b5ae'
+const released = releases.at(-1)
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
 

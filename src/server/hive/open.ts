@@ -51,7 +51,11 @@ export async function openHiveNode(
     const alone = await openAlone()
     const write = async (directory: string): Promise<void> =>
       void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
-    await seal({ ...deps, dataDirectory }, write).finally(() => alone.close())
+    try {
+      await seal({ ...deps, dataDirectory }, write)
+    } finally {
+      await alone.close()
+    }
     startOver(deps.disk, dataDirectory)
   }
   const hive = await joinHive(
