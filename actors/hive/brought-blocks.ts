@@ -13,7 +13,7 @@ import type { Membership } from '../membership/membership.ts'
 import { filesBelow } from './replica-fetcher.ts'
 import type { Peers } from './peers.ts'
 import { slowRetryMs } from '../membership/timers.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 /** The fixed id of this transfer. Other transfers have random ids. */

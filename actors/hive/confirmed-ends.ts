@@ -1,7 +1,7 @@
 // Tracks up to what time each local replica is known to be complete, so that queries can report from when on samples may be missing. NATS
 // confirms that a log ended at some offset at some time; once the replica has received that offset, it is complete up to that time. Each
 // shard is tracked separately, because NATS may respond for one log and not for another.
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 /** `end` and `atMs`: the oldest confirmation that the replica has not reached yet. */
 type Progress = { received: number; completeMs: number; end: Offset; atMs: number }

@@ -6,7 +6,7 @@ import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
 

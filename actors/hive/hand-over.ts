@@ -7,7 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { operations, type SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { retryMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type HandOverDependencies = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
 

@@ -9,7 +9,7 @@ import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied'>

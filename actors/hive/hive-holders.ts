@@ -16,7 +16,7 @@ import { operations, type Operation, type SeriesHolders } from '../storage-shard
 import { leaderOf, type Membership } from '../membership/membership.ts'
 import type { Peers } from './peers.ts'
 import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {

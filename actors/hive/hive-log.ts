@@ -19,7 +19,7 @@ import type { SpooledSeries } from './spooled-series.ts'
 import type { Spool } from './spool.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { partitionedMs, unresponsiveMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 const retryMs = 50
 const spoolAfterMs = 1_000

@@ -14,7 +14,7 @@ import type { Membership } from '../membership/membership.ts'
 import type { ReplicaPosition } from '../storage-shard/main/other-replicas.ts'
 import type { Peers } from './peers.ts'
 import { absentPeerMs, lostMs, pollEveryMs, takeOverMs, viewDeadlineMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type LogChangesDependencies = Readonly<{
   membership: Membership

@@ -17,7 +17,7 @@ import type { ShardReplicas } from './shard-replicas.ts'
 import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
 import { abandonedMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers

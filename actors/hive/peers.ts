@@ -17,7 +17,7 @@ import type { Membership } from '../membership/membership.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
 import { reservationOf } from '../../src/base/query-memory/reservation.ts'
 import { ReservedBody } from '../../src/ports/reserved-body.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30

@@ -13,7 +13,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../src/ports/disk.ts'
 import type { LogRecord } from '../../cluster/ports.ts'
 import { pollEveryMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 

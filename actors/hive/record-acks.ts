@@ -14,7 +14,7 @@ import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import { supersededBy } from '../storage-shard/shared/refusals.ts'
 import type { HiveLog } from './hive-log.ts'
 import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /** `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject. */
 export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean) => void

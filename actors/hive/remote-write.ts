@@ -13,7 +13,7 @@ import { operations } from '../storage-shard/shared/operations.ts'
 import { encodeSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
 import { pollEveryMs, requestDeadlineMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
   Readonly<{

@@ -10,7 +10,7 @@ import { readMeta } from '../../src/tsdb/block/meta.ts'
 import type { CopiedFile, FileTransfer } from '../../protocols/bus/peer-message.ts'
 import { shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReplicaFetcherDependencies = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
 

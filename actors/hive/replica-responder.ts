@@ -15,7 +15,7 @@ import type { ReadOptions, OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
 import { replyMs, settledMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>

@@ -5,7 +5,7 @@ import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
 import type { RetainedLog } from '../remote-write/manager.ts'
 import type { HiveLog } from './hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 const recentBytesMax = 1 << 20
 /** The minimum size at which a record is counted, because many small records take as long to read as a few large ones. */

@@ -11,7 +11,7 @@ import type { Base } from '../remote-write/announced.ts'
 import type { EndpointPositions } from '../remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../remote-write/positions-file.ts'
 import { retryMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /** How often positions are stored while nothing is sent. They then only advance past records that need no sending. */
 const idleWriteMs = 30_000

@@ -19,7 +19,7 @@ import { sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { busyPollMs, requestDeadlineMs, slowRetryMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ShardReplicasDependencies = Readonly<{
   workers: StorageWorkers

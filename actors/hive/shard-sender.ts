@@ -21,7 +21,7 @@ import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
 import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
 import { abandonedMs, absentPeerMs, housekeepingEveryMs, requestDeadlineMs, takeOverMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ShardSenderDependencies = Readonly<{
   shard: ShardId

@@ -10,7 +10,7 @@ import { markSpooled } from '../../protocols/bus/write-batch.ts'
 import type { RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
 import { logAfterMs, retryMs } from '../membership/timers.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type SpoolDependencies = Readonly<{
   /** The spool, on this node's disk. */

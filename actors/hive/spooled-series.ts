@@ -7,7 +7,7 @@
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
 import type { Log } from '../../cluster/ports.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import type { ShardId } from '../../src/base/ids.ts'
+import type { ShardId } from '../../src/model/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { OpenSeries, type OpenSeriesEntry } from '../storage-shard/main/open-series.ts'
 

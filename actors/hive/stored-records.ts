@@ -9,7 +9,7 @@ import { labelsKey } from '../../src/model/labels.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { Base } from '../remote-write/announced.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
-import type { Offset } from '../../src/base/ids.ts'
+import type { Offset } from '../../src/model/ids.ts'
 
 /** The number of offsets at the end of each log's range that are reserved to encode seconds. Real records never reach them. */
 const seconds = 2 ** 30

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { housekeepingEveryMs } from '../membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 const subject = 'hive.needs'
 

@@ -12,7 +12,7 @@ import { nodeOf, recordFormats, scopeOf, tableFormat, type ClusterNode, type Clu
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable } from './local-table.ts'
 import { pollEveryMs, replyMs } from './timers.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 export type MembershipOptions = Readonly<{
   /** The directory ‹data›/promhive. */

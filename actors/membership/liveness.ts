@@ -4,7 +4,7 @@
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { partitionedMs, unresponsiveMs } from './timers.ts'
-import type { NodeId, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 /** Clock skew is estimated from this many heartbeats, because a stalled NATS server may deliver many of them late, in a burst. */
 const skewHeartbeats = 30

@@ -8,7 +8,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { isOlder } from '../../protocols/bus/cluster-table.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
 import { unresponsiveMs } from './timers.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 /**
  * Queries all other members by HTTP, and adopts the newest table among theirs. `hearing` counts the members that are connected to NATS

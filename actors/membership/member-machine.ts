@@ -4,7 +4,7 @@
 //   from each of these: superseded, displaced
 import { setup } from 'xstate'
 import type { ClusterTable, NodeState } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 /** Why a process must stop acting as a member. Neither can be undone. */
 export type Fence = 'superseded' | 'displaced'

@@ -3,7 +3,7 @@
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
-import type { NodeId, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 /** Says which targets and rule groups this node is responsible for. Their keys are hashed into slots, and each slot has one owner. */
 export interface WorkShare {

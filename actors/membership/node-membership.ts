@@ -31,7 +31,7 @@ import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
-import type { NodeId, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 const heartbeatSubject = 'hive.beat'
 /** How often the planner checks the balance of work while neither the table nor the set of live nodes changes. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Membership } from './membership.ts'
 import { unresponsiveMs } from './timers.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 export class UnreachedNodes {
   /** Null until this node can send requests to the others. */

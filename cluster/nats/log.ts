@@ -12,7 +12,7 @@ import type { HiveNames } from './names.ts'
 import { isFull, refusal } from './problem.ts'
 import { encodeRecord, recordHeadBytes, recordMessageBytesMax } from './record.ts'
 import { Streams, unavailable } from './streams.ts'
-import type { Offset, ShardId } from '../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 /** How long a reader waits for the next record. */
 const readMs = 10_000

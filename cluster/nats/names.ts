@@ -11,7 +11,7 @@
 // 0.1 founded have no id there. The table has none either: it is where nodes find their hive.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { SentName } from '../ports.ts'
-import type { ShardId } from '../../src/base/ids.ts'
+import type { ShardId } from '../../src/model/ids.ts'
 
 export interface HiveNames {
   readonly hive: string

@@ -6,7 +6,7 @@
 //   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer records
 import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /** Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if `lost` was already replaced. */
 export function withNewLog(row: TableRow, node: NodeId, lost: number, next: LaterLog): TableRow | null {

@@ -2,7 +2,7 @@
 // from the log alone, which has the new samples and some minutes of older ones. When an in-sync replica returns, it catches up from the
 // same log, and the partial one is dropped.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.

@@ -2,7 +2,7 @@
 // surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
 // and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then balancing replicas and leaders.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/base/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 
 /** The maximum number of replicas that one node builds at the same time. */
 const learningMax = 2

@@ -8,7 +8,7 @@
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
-import type { NodeId, Offset } from '../../src/base/ids.ts'
+import type { NodeId, Offset } from '../../src/model/ids.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
 const formatOfLaterLogs = 2

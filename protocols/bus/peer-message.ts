@@ -3,7 +3,7 @@
 // together, so the names of kinds and fields must not change.
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
-import type { NodeId, Offset, ShardId } from '../../src/base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'

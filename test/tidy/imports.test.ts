@@ -67,7 +67,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/ui': ['protocols/http'],
   'src/cli': ['src', 'protocols', 'cluster', 'actors'],
   protocols: ['src/base', 'src/model'],
-  'cluster/ports.ts': ['src/base'],
+  'cluster/ports.ts': ['src/model'],
   cluster: ['src/base', 'src/model', 'src/ports', 'protocols', 'cluster'],
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',

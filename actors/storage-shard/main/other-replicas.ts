@@ -1,6 +1,6 @@
 // What the storage workers (workers.ts) need from the rest of a hive, mainly to recover a replica whose log is truncated, lost or replaced.
 import type { LogRecord } from '../../../cluster/ports.ts'
-import type { Offset, ShardId } from '../../../src/base/ids.ts'
+import type { Offset, ShardId } from '../../../src/model/ids.ts'
 
 /** The progress of a replica: its last record, in the log that begins at `log`. */
 export type ReplicaPosition = Readonly<{ log: Offset; offset: Offset }>

@@ -61,7 +61,7 @@ import type { ReplicaPosition } from '../../../actors/storage-shard/main/other-r
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
 import { heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../base/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus

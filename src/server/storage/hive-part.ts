@@ -6,7 +6,7 @@ import type { LogAppender, RecordLog } from '../../../actors/storage-shard/main/
 import type { SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
 import type { OtherReplicas } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
-import type { Offset, ShardId } from '../../base/ids.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 
 /**
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,
