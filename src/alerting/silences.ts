@@ -20,6 +20,7 @@ import { checkDraft, mayChangeInPlace } from './silence-rules.ts'
 import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
+import { limits } from '../base/limits.ts'
 
 export type SilenceOptions = StateOptions &
   Readonly<{
@@ -183,10 +184,11 @@ export class SilenceStore implements Silences, GossipedState {
       unknown,
     })
     const { silenceBytesMax } = this.#options
-    const size = silenceBytesMax > 0 ? silenceBytes(next) : 0
-    if (size > silenceBytesMax) {
+    const size = silenceBytes(next)
+    if (silenceBytesMax > 0 && size > silenceBytesMax) {
       throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${size} bytes (limit: ${silenceBytesMax} bytes)`)
     }
+    this.#checkTotalSize(id, size)
     return next
   }
 
@@ -281,6 +283,18 @@ export class SilenceStore implements Silences, GossipedState {
 
   #isForgotten({ expiresAtMs }: Version): boolean {
     return expiresAtMs <= this.#options.clock.nowMs()
+  }
+
+  /** A change that does not enlarge a silence is always allowed. Silences of peers are never refused, because all peers must agree. */
+  #checkTotalSize(id: string, size: number): void {
+    const growth = size - (this.#versions.get(id)?.bytes.length ?? 0)
+    let total = growth
+    for (const version of this.#versions.values()) if (!this.#isForgotten(version)) total += version.bytes.length
+    if (growth > 0 && total > limits.silencesBytesMax)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `silences exceeded their maximum total size: ${total} bytes (limit: ${limits.silencesBytesMax} bytes)`,
+      )
   }
 
   #heldCount(): number {

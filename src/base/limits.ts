@@ -31,6 +31,8 @@ export const limits = {
   querySamplesMax: 50_000_000,
   /** Size of a request with alerts or a silence for an Alertmanager. */
   alertsBodyBytesMax: 64 << 20,
+  /** Size of all silences of an Alertmanager together, as they are stored. */
+  silencesBytesMax: 64 << 20,
   /** Size of a YAML file with configuration or rules. */
   configBytesMax: 64 << 20,
 } as const

@@ -6,7 +6,23 @@ import { AlertIdentity, isResolved, mergeAlert, type Alert } from './alert.ts'
 export type AlertLimits = Readonly<{
   /** Firing alerts of one name; 0: any number. */
   perNameMax: number
+  /** Memory of all alerts, as `bytesOf` estimates it. Default: no limit. */
+  bytesMax?: number
 }>
+
+/** Why an alert is not stored. */
+export type AlertRefusal = 'name' | 'memory'
+
+/** The last part of the memory is kept for names with fewer than this many alerts, so that one runaway rule cannot block all others. */
+const commonShare = 0.9
+const rareAlertsMax = 100
+/** While the memory is full, resolved alerts are swept at most this often. */
+const sweepEveryMs = 10_000
+
+/** The texts of an alert, and what the store, its groups and their timers keep for it. */
+function bytesOf({ identity, annotations, generatorUrl }: Alert): number {
+  return annotations.reduce((bytes, text) => bytes + 32 + text.length, 2_048 + 2 * identity.key.length + generatorUrl.length)
+}
 
 /** Most updates only repeat an alert, so unchanged annotations and links are shared with its previous version. */
 function withKnownTexts({ annotations, generatorUrl }: Alert, next: Alert): Alert {
@@ -17,8 +33,9 @@ function withKnownTexts({ annotations, generatorUrl }: Alert, next: Alert): Aler
 export class AlertStore {
   readonly #limits: AlertLimits
   readonly #alerts = new Map<string, Alert>()
-  /** Alerts by name, kept only where their number is limited. */
   readonly #byName = new Map<string, Set<string>>()
+  #bytes = 0
+  #sweptMs = -Infinity
 
   constructor(limits: AlertLimits) {
     this.#limits = limits
@@ -38,13 +55,28 @@ export class AlertStore {
     return this.#alerts.get(key)?.identity ?? new AlertIdentity(labels, key)
   }
 
-  /** Stores an update of an alert, merged with the known version. Null if the limit for alerts of this name refuses it. */
-  put(alert: Alert, nowMs: number): Alert | null {
-    const { key } = alert.identity
+  /** Stores an update of an alert, merged with the known version, unless a limit refuses it. A known alert is never refused. */
+  put(alert: Alert, nowMs: number): Alert | AlertRefusal {
+    const { key, name } = alert.identity
     const before = this.#alerts.get(key)
-    const now = before === undefined ? alert : mergeAlert(before, withKnownTexts(before, alert), nowMs)
-    if (this.#limits.perNameMax > 0 && !this.#isWithinLimit(now, nowMs)) return null
-    this.#alerts.set(key, now)
+    if (before !== undefined) return this.#update(before, mergeAlert(before, withKnownTexts(before, alert), nowMs))
+    if (!this.#hasRoomForName(name, nowMs)) return 'name'
+    if (!this.#hasMemoryFor(alert) && nowMs - this.#sweptMs >= sweepEveryMs) this.sweep(nowMs)
+    if (!this.#hasMemoryFor(alert)) return 'memory'
+    this.#byName.set(name, (this.#byName.get(name) ?? new Set<string>()).add(key))
+    this.#alerts.set(key, alert)
+    this.#bytes += bytesOf(alert)
+    return alert
+  }
+
+  /** If longer annotations do not fit, the alert keeps the ones that it has. */
+  #update(before: Alert, merged: Alert): Alert {
+    const { annotations, generatorUrl } = before
+    const growth = merged.annotations === annotations && merged.generatorUrl === generatorUrl ? 0 : bytesOf(merged) - bytesOf(before)
+    const fits = growth <= 0 || this.#bytes + growth <= (this.#limits.bytesMax ?? Infinity)
+    const now = fits ? merged : { ...merged, annotations, generatorUrl }
+    if (fits) this.#bytes += growth
+    this.#alerts.set(now.identity.key, now)
     return now
   }
 
@@ -54,31 +86,33 @@ export class AlertStore {
 
   /** Forgets resolved alerts. */
   sweep(nowMs: number): void {
+    this.#sweptMs = nowMs
     for (const [key, alert] of this.#alerts) if (isResolved(alert, nowMs)) this.#forget(key, alert)
   }
 
   #forget(key: string, alert: Alert): void {
     this.#alerts.delete(key)
+    this.#bytes -= bytesOf(alert)
     const { name } = alert.identity
     const same = this.#byName.get(name)
     same?.delete(key)
     if (same?.size === 0) this.#byName.delete(name)
   }
 
-  #isWithinLimit({ identity: { name, key } }: Alert, nowMs: number): boolean {
-    let same = this.#byName.get(name)
-    if (same === undefined) this.#byName.set(name, (same = new Set()))
-    if (same.has(key)) return true
-    if (same.size >= this.#limits.perNameMax) {
-      // a resolved alert of the same name makes room
-      for (const other of same) {
-        const alert = this.#alerts.get(other)!
-        if (isResolved(alert, nowMs)) this.#forget(other, alert)
-      }
-      this.#byName.set(name, same)
-      if (same.size >= this.#limits.perNameMax) return false
+  #hasRoomForName(name: string, nowMs: number): boolean {
+    const { perNameMax } = this.#limits
+    const same = this.#byName.get(name)
+    if (perNameMax <= 0 || same === undefined || same.size < perNameMax) return true
+    // a resolved alert of the same name makes room
+    for (const other of same) {
+      const alert = this.#alerts.get(other)!
+      if (isResolved(alert, nowMs)) this.#forget(other, alert)
     }
-    same.add(key)
-    return true
+    return same.size < perNameMax
+  }
+
+  #hasMemoryFor(alert: Alert): boolean {
+    const isRare = (this.#byName.get(alert.identity.name)?.size ?? 0) < rareAlertsMax
+    return this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * (isRare ? 1 : commonShare)
   }
 }

@@ -7,6 +7,7 @@ import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
+import { memoryLimit } from '../../ports/node/memory-limit.ts'
 
 export async function alertmanager(argv: readonly string[]): Promise<number> {
   setSmallHeapFlags()
@@ -28,7 +29,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null
   try {
-    server = new AlertmanagerServer(alertmanagerSettings(flags, features), logger)
+    server = new AlertmanagerServer(alertmanagerSettings(flags, features, memoryLimit(1) / 2), logger)
     logger.info({ version: buildInfo.version, node: process.version, config: flags['config.file'] }, 'Starting Alertmanager')
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {

@@ -1,9 +1,11 @@
-// The flags of `promhive alertmanager`: Alertmanager's own, with its defaults. Source: alertmanager cmd/alertmanager/main.go.
+// The flags of `promhive alertmanager`: Alertmanager's own, with its defaults except for limits.
+// Source: alertmanager cmd/alertmanager/main.go.
 import { printFlagHelp, parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
 import { regexProblem } from '../../model/regex.ts'
 import { loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from '../shared-flags.ts'
 import { bool, flagTable, float, goDuration, int, text, texts, words } from '../flag-table.ts'
+import { alertmanagerLimitFlags } from './limit-flags.ts'
 
 const alertmanagerFlagTable = flagTable({
   'config.file': text('alertmanager.yml', 'Configuration file to load.'),
@@ -13,11 +15,9 @@ const alertmanagerFlagTable = flagTable({
     '15m',
     'How often to remove expired data from memory and files. Changes are written immediately.',
   ),
-  'silences.max-silences': int('0', 'Maximum number of silences, including expired ones. 0: no limit.'),
-  'silences.max-silence-size-bytes': int('0', 'Maximum size of a silence. 0: no limit.'),
+  ...alertmanagerLimitFlags,
   'log.silences': bool('Log every change of a silence.'),
   'alerts.gc-interval': goDuration('30m', 'How often to remove resolved alerts from memory.'),
-  'alerts.per-alertname-limit': int('0', 'Maximum number of alerts with the same name; further ones are rejected. 0: no limit.'),
   'dispatch.maintenance-interval': goDuration('30s', 'Accepted, but has no effect: groups without alerts are removed immediately.'),
   'dispatch.start-delay': goDuration(
     '0s',

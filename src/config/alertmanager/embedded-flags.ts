@@ -1,5 +1,6 @@
 // Flags of `promhive serve` for the embedded Alertmanager: Alertmanager's flags with the prefix `alertmanager.`.
 import { goDuration, onlyIn, text, texts } from '../flag-table.ts'
+import { alertmanagerLimitFlags as limits } from './limit-flags.ts'
 
 export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   'alertmanager.config.file': text(
@@ -18,6 +19,10 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
     'Directory of silences and the notification log. Default: alertmanager in the directory of the database.',
   ),
   'alertmanager.data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),
+  'alertmanager.silences.max-silences': limits['silences.max-silences'],
+  'alertmanager.silences.max-silence-size-bytes': limits['silences.max-silence-size-bytes'],
+  'alertmanager.alerts.per-alertname-limit': limits['alerts.per-alertname-limit'],
+  'alertmanager.alerts.max-memory': limits['alerts.max-memory'],
   'alertmanager.cluster.listen-address': text('', 'Address for messages of other Alertmanagers, TCP and UDP. Empty: no cluster.'),
   'alertmanager.cluster.advertise-address': text(
     '',

@@ -52,7 +52,7 @@ export class AlertmanagerMetrics {
     this.#invalid = metrics.counter('alertmanager_alerts_invalid_total', 'The total number of received alerts that were invalid.', ['version']).labels('v2') // prettier-ignore
     this.#limited = metrics.counter(
       'alertmanager_alerts_limited_total',
-      'Total number of alerts that were dropped due to per alert name limit',
+      'Total number of alerts that were dropped due to per alert name limit or the limit of their memory',
       options.alertNames ? ['alertname'] : [],
     )
     metrics.gauge('alertmanager_alerts_per_alert_limit', 'Current limit on number of alerts per alert name').set(options.alertsPerNameMax)

@@ -46,6 +46,8 @@ export type AlertmanagerOptions = Readonly<{
   sweepIntervalMs: number
   /** Limit of alerts with the same name; 0: no limit. */
   alertsPerNameMax: number
+  /** Limit of the memory of all alerts; default: none. */
+  alertsBytesMax?: number
   groupKeysInMetrics: boolean
   /** Entries of the notification log also name muted alerts. */
   mutedInLog?: boolean
@@ -83,7 +85,8 @@ type Running = Readonly<{
 }>
 
 /** The alerts of one request: the valid ones, and error messages for the others. */
-type PostRequest = Readonly<{ taken: Alert[]; problems: string[] }>
+/** `overflow`: the names of the alerts for which there was no memory. */
+type PostRequest = Readonly<{ taken: Alert[]; problems: string[]; overflow: string[] }>
 const alertsPerTurn = 1_000
 
 const notSuppressed = Object.freeze({ silencedBy: Object.freeze([]), inhibitedBy: Object.freeze([]) })
@@ -111,7 +114,7 @@ export class Alertmanager {
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
     this.startedMs = deps.clock.nowMs()
-    this.#alerts = new AlertStore({ perNameMax: options.alertsPerNameMax })
+    this.#alerts = new AlertStore({ perNameMax: options.alertsPerNameMax, bytesMax: options.alertsBytesMax ?? Infinity })
     this.#metrics = new AlertmanagerMetrics(deps.metrics, {
       alertsPerNameMax: options.alertsPerNameMax,
       groups: () => this.#running?.dispatcher.all() ?? [],
@@ -185,7 +188,7 @@ export class Alertmanager {
 
   /** Stores the valid alerts of a request. Returns an error message for each of the others. */
   post(posted: readonly PostedAlert[]): string[] {
-    const request: PostRequest = { taken: [], problems: [] }
+    const request: PostRequest = { taken: [], problems: [], overflow: [] }
     for (const one of posted) this.#take(one, request)
     return this.#handOver(request)
   }
@@ -195,7 +198,7 @@ export class Alertmanager {
    * Nothing is notified before all of them are stored.
    */
   async postInTurns(posted: readonly PostedAlert[]): Promise<string[]> {
-    const request: PostRequest = { taken: [], problems: [] }
+    const request: PostRequest = { taken: [], problems: [], overflow: [] }
     for (const [i, one] of posted.entries()) {
       if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
       this.#take(one, request)
@@ -203,7 +206,7 @@ export class Alertmanager {
     return this.#handOver(request)
   }
 
-  #take(posted: PostedAlert, { taken, problems }: PostRequest): void {
+  #take(posted: PostedAlert, { taken, problems, overflow }: PostRequest): void {
     const { clock, logger, events } = this.#deps
     const { resolveTimeoutMs } = this.#current.config
     const nowMs = clock.nowMs()
@@ -217,9 +220,10 @@ export class Alertmanager {
     }
     const isNew = events !== null && !this.#alerts.has(alert.identity)
     const stored = this.#alerts.put(alert, nowMs)
-    if (stored === null) {
+    if (typeof stored === 'string') {
       this.#metrics.limited(alert.identity.name)
-      logger.warn({ alertname: alert.identity.name }, 'An alert is rejected: there are too many with its name')
+      if (stored === 'memory') overflow.push(alert.identity.name)
+      else logger.warn({ alertname: alert.identity.name }, 'An alert is rejected: there are too many with its name')
       return
     }
     taken.push(stored)
@@ -227,13 +231,20 @@ export class Alertmanager {
   }
 
   /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
-  #handOver({ taken, problems }: PostRequest): string[] {
+  #handOver({ taken, problems, overflow }: PostRequest): string[] {
     const { clock } = this.#deps
     const { inhibitor, dispatcher } = this.#current
     const startedMs = clock.monotonicMs()
     for (const alert of taken) inhibitor.add(alert)
     dispatcher.add(taken)
     this.#metrics.processed(taken.length, (clock.monotonicMs() - startedMs) / 1000)
+    if (overflow.length > 0) {
+      const limit = `${Math.round(this.options.alertsBytesMax! / 2 ** 20)} MiB`
+      const example = JSON.stringify(overflow[0]!.slice(0, 100))
+      problems.push(
+        `cannot store ${overflow.length} new alerts such as ${example}: the ${this.#alerts.size} known ones fill the limit of ${limit} (--alerts.max-memory)`,
+      )
+    }
     return problems
   }
 

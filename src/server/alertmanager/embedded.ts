@@ -2,10 +2,11 @@
 import type { Handler } from '../../api/edge/routes.ts'
 import type { Logger } from '../../base/logger.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
-import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
+import { embeddedAlertmanagerFlagTable } from '../../config/alertmanager/embedded-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { printGoDuration } from '../../model/go-duration.ts'
+import { printFlag } from '../../config/flag-parser.ts'
+import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { OutgoingAlert } from '../../notifier/alert.ts'
 import { AlertmanagerServer } from './server.ts'
@@ -25,14 +26,15 @@ export type EmbeddedAlertmanager = Readonly<{
 
 /** Reads the configuration. @throws PromhiveError CONFIG_INVALID */
 export function embeddedAlertmanager(flags: ServeFlags, dataDirectory: string, logger: Logger): EmbeddedAlertmanager {
-  const own = embeddedAlertmanagerFlagNames.flatMap((name) => {
+  const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
+    const { name } = flag
     const value = name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
-    const texts = typeof value === 'number' ? [printGoDuration(value)] : typeof value === 'string' ? [value] : value
+    const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${name.slice('alertmanager.'.length)}=${text}`)
   })
   const parsed = parseAlertmanagerFlags([...own, `--web.access.file=${flags['web.access.file']}`], { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features), logger)
+  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger)
   return {
     start: (notices) => server.start(notices),
     take: (alerts) =>

@@ -15,8 +15,18 @@ export type AlertmanagerSettings = Readonly<{
   options: AlertmanagerOptions
 }>
 
-/** @throws PromhiveError CONFIG_INVALID if the external URL is invalid. */
-export function alertmanagerSettings(flags: AlertmanagerFlags, features: ReadonlySet<AlertmanagerFeature>): AlertmanagerSettings {
+/** Room for about 400,000 alerts. */
+const alertsBytesMax = 1 << 30
+
+/**
+ * @param memoryBytes how much of the process's memory alerts may take by default.
+ * @throws PromhiveError CONFIG_INVALID if the external URL is invalid.
+ */
+export function alertmanagerSettings(
+  flags: AlertmanagerFlags,
+  features: ReadonlySet<AlertmanagerFeature>,
+  memoryBytes = Infinity,
+): AlertmanagerSettings {
   const externalUrl = externalUrlOf(flags)
   const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
   return {
@@ -31,6 +41,7 @@ export function alertmanagerSettings(flags: AlertmanagerFlags, features: Readonl
       startDelayMs: flags['dispatch.start-delay'],
       sweepIntervalMs: flags['alerts.gc-interval'],
       alertsPerNameMax: flags['alerts.per-alertname-limit'],
+      alertsBytesMax: flags['alerts.max-memory'] || Math.min(alertsBytesMax, memoryBytes),
       mutedInLog: features.has('muted-alerts-in-nflog'),
       groupKeysInMetrics: features.has('group-key-in-metrics'),
       alertNamesInMetrics: features.has('alert-names-in-metrics'),

@@ -62,7 +62,7 @@ it('a limit holds for each name; resolved alerts make room', () => {
   const store = new AlertStore({ perNameMax: 2 })
   const put = (name: string, n: string, end: number, now = 0): boolean => {
     const labels = labelsFromObject({ alertname: name, n })
-    return store.put(alert(0, end, { identity: store.identityOf(labels) }), now * minute) !== null
+    return store.put(alert(0, end, { identity: store.identityOf(labels) }), now * minute) !== 'name'
   }
   expect([put('A', '1', 10), put('A', '2', 20), put('A', '3', 20), put('B', '1', 20), put('A', '1', 10)]).toEqual([
     true,
@@ -74,6 +74,20 @@ it('a limit holds for each name; resolved alerts make room', () => {
   expect(put('A', '3', 30, 15)).toBe(true)
   store.sweep(25 * minute)
   expect(Array.from(store.all(), ({ identity: one }) => one.labels.join())).toEqual(['alertname,A,n,3'])
+})
+
+it('when their memory is full, alerts of a common name are refused first, and known ones never', () => {
+  const store = new AlertStore({ perNameMax: 0, bytesMax: 1 << 20 })
+  const put = (name, n, end = 10, now = 0, annotations = []) =>
+    store.put(alert(0, end, { identity: store.identityOf(labelsFromObject({ alertname: name, n: `${n}` })), annotations }), now * minute)
+  const fill = (nameOf) => Array.from({ length: 1000 }, (_, n) => put(nameOf(n), n)).indexOf('memory')
+  expect(fill(() => 'Runaway')).toBeGreaterThan(400)
+  expect(fill((n) => `Rare${n}`)).toBeGreaterThan(40)
+  expect(store.size).toBeLessThan(512)
+  expect(put('Runaway', 0, 20, 1, ['summary', 'x'.repeat(10_000)])).toMatchObject({ endsAt: { ms: 20 * minute }, annotations: [] })
+  // Resolved alerts make room before their regular sweep
+  expect(put('Runaway', 'late', 30, 11)).toHaveProperty('identity')
+  expect(store.size).toBe(2)
 })
 
 it('are told by job, by instance, then by their labels', () => {

@@ -77,6 +77,15 @@ it('refuses in Alertmanager’s words', async () => {
   expect(both).toEqual(['taken', 'BAD_REQUEST: exceeded maximum number of silences: 1 (limit: 1)'])
 })
 
+it('refuses a silence that would make all of them too large, but lets the others be shortened', async () => {
+  const clock = simulatedClock(startMs)
+  const silences = openSilences(clock)
+  const id = await silences.set(draft(clock, { comment: 'x'.repeat((64 << 20) - 2_000) }))
+  await silences.set(draft(clock))
+  await expect(silences.set(draft(clock, { comment: 'x'.repeat(2_000) }))).rejects.toThrow('exceeded their maximum total size')
+  expect(await silences.set(draft(clock, { id, comment: 'short' }))).toBe(id)
+})
+
 it('finds what a plain walk over all silences finds', async () => {
   const rng = seededRng(7)
   const clock = simulatedClock(startMs)
