@@ -44,6 +44,7 @@ const askable = new Map<string, Operation<unknown, unknown>>(
   [
     operations.runLeaves, operations.labelNames, operations.labelValues, operations.series, operations.latest, operations.lastFloats,
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
+    operations.scopedCardinality, operations.queriedMetrics,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
 /** The other node holds memory while an operation waits here, and this node's queries may be waiting there. So the wait is short. */

@@ -75,7 +75,16 @@ type Coordinated = {
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
-export function queryRequests({ head, blocks, hinted, pages, setup, shards: own, queryMemory }: WorkerState): Handlers<QueryOperation> {
+export function queryRequests({
+  head,
+  blocks,
+  hinted,
+  pages,
+  setup,
+  shards: own,
+  queryMemory,
+  queried,
+}: WorkerState): Handlers<QueryOperation> {
   /** Queries that wait for their next request. */
   const coordinated = new Map<number, Coordinated>()
   const sourceOf = (
@@ -110,6 +119,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own,
         const local = sourceOf(view, context)
         const packed: ReturnType<typeof packLeafResult>[] = []
         for (const [i, leaf] of leaves.entries()) {
+          queried.queried(leaf.matchers)
           const elsewhere = remote?.[i] ?? []
           const source =
             elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, setup.shardsTotal, isMeant)], localFromMs?.[i])
@@ -178,6 +188,7 @@ export function queryRequests({ head, blocks, hinted, pages, setup, shards: own,
   function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<QueryResponse | VectorResponse | CostResponse>> {
     const { request, planned, evaluation, budget, timing, context } = query
     const source = sourceOf(view, context)
+    for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
       for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
       return { body: costResponse(request, evaluation, timing, context) }

@@ -156,6 +156,9 @@ export type TsdbStatusData = Readonly<{
   labelValueCountByLabelName: readonly NamedValue[]
   memoryInBytesByLabelName: readonly NamedValue[]
   seriesCountByLabelValuePair: readonly NamedValue[]
+  /** Only with `match[]` or `focusLabel`: the number of matching series, and their numbers by the values of that label. */
+  totalSeries?: number
+  seriesCountByFocusLabelValue?: readonly NamedValue[]
 }>
 export type FeaturesData = Readonly<Record<string, Readonly<Record<string, boolean>>>>
 export type NotificationData = Readonly<{ text: string; date: string; active: boolean }>

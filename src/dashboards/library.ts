@@ -91,6 +91,13 @@ export class DashboardLibrary {
     return { dashboards: matching.map(({ listed }) => listed), problems: [] }
   }
 
+  /** For each metric, the titles of the dashboards that show it. */
+  async showing(metrics: readonly string[]): Promise<string[][]> {
+    await this.refresh()
+    const { entries } = this.#entries()
+    return metrics.map((name) => entries.filter((entry) => entry.metrics.has(name)).map(({ listed }) => listed.title))
+  }
+
   /** Throws NOT_FOUND. */
   async open(uid: string): Promise<Omit<DashboardData, 'scrapeInterval'>> {
     const { document, listed } = await this.#document(uid)

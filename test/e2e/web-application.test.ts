@@ -164,6 +164,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['alertmanager-discovery', 'inside this server'],
       ['status', 'Queries that run'],
       ['tsdb-status', 'Metrics with the most series'],
+      ['tsdb-status?metric=hostile', 'How to drop it'],
       ['flags', 'Chosen for this server'],
       ['config', 'scrape_configs:'],
     ])

@@ -321,8 +321,10 @@ export class FakeBackend implements ApiBackend {
       godebug: '',
       storageRetention: '15d',
     }),
-    tsdb: (limit) =>
-      this.#ask('tsdb', limit, {
+    tsdb: (query) =>
+      this.#ask('tsdb', query, {
+        totalSeries: 2,
+        seriesCountByFocusLabelValue: [{ name: 'a', value: 2 }],
         numSeries: 3,
         numLabelPairs: 7,
         chunkCount: 4,

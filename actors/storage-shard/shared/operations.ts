@@ -62,6 +62,9 @@ export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>
 export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
 export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: readonly Exemplar[] }>
 
+/** `lastMs` has a wall time for each metric, or 0. Reads before `sinceMs` may be unknown. */
+export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly number[] }>
+
 export type RecordId = Readonly<{ publisher: number; sequence: number }>
 export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 
@@ -106,6 +109,10 @@ export const operations = {
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   status: operation<null, WorkerStatus>('status'),
   cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
+  /** The same with a scope, which older versions do not know. */
+  scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),
+  /** When the metrics with these names were last read. */
+  queriedMetrics: operation<readonly string[], QueriedResponse>('queriedMetrics'),
   /** For each replica that has skipped records of the log: the time in ms before which samples may be missing. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
   /** meta.json of every block. */

@@ -51,7 +51,7 @@ type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'lat
 const labelValueBytes = 150
 
 function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
-  const { head, blocks, hinted, pages } = state
+  const { head, blocks, hinted, pages, queried } = state
   const source = ({ shards }: RequestContext): SeriesSource =>
     mergedSource(head, () => [...blocks.parts(shards), ...hinted.parts(shards)], { shards })
   const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
@@ -107,10 +107,19 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       const holds = kind === 'series' || request.matchers.length > 0 ? null : holdsFor(state, request)
       return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
     },
-    latest: (request, context) => ({ body: latest(source(context), request, context.memory) }),
+    latest(request, context) {
+      for (const matchers of request.matchers) queried.exported(matchers)
+      return { body: latest(source(context), request, context.memory) }
+    },
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
-    samples: (request, context) => ({ body: samples(source(context), request, context) }),
-    chunks: (request, context) => chunksOf(state, request, context),
+    samples(request, context) {
+      queried.exported(request.matchers)
+      return { body: samples(source(context), request, context) }
+    },
+    chunks(request, context) {
+      queried.exported(request.matchers)
+      return chunksOf(state, request, context)
+    },
     exemplars: (request, { shards }) => ({ body: exemplars(state, request, shards) }),
   }
 }
@@ -234,9 +243,16 @@ type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation
 function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   const { head, blocks, cuts, compaction, deletions, shards } = state
   const done = { body: null }
+  const count: Handlers['cardinality'] = (request, context) => {
+    // for the counts of the pairs, and their fingerprints here and in the main thread
+    context.memory.reserve(head.count * 5 + head.pairs.count * (request.withFingerprints === true ? 32 : 4))
+    return { body: cardinality(head, request, context.shards) }
+  }
   return {
     status: (_, context) => ({ body: { ...status(state), ...(context.shards !== null && sizeOf(head, context.shards)) } }),
-    cardinality: (request, context) => ({ body: cardinality(head, request, context.shards) }),
+    cardinality: count,
+    scopedCardinality: count,
+    queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
     lacking: (_, context) => ({
       body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
         ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),

@@ -17,6 +17,7 @@ import type { HeadCuts } from './head-cuts.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { MemoryAccount, ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import type { QueriedMetrics } from './queried-metrics.ts'
 
 /** `nextTurn` runs a function after the pending messages have been handled. Default: a timer without delay. */
 export type WorkerPorts = Readonly<{
@@ -43,6 +44,7 @@ export type WorkerState = Readonly<{
   /** Where JSON responses are written. */
   pages: SharedPages
   queryMemory: ThreadMemory
+  queried: QueriedMetrics
   /** Files of blocks that requests have found damaged. */
   damagedFiles: Set<string>
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */

@@ -32,6 +32,7 @@ import type { WorkerPorts, WorkerState } from './state.ts'
 import { memoryBudget } from '../../../src/base/memory-budget.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
+import { QueriedMetrics } from './queried-metrics.ts'
 
 /** How much of the head's share of the memory a series takes, for deciding how much of that share queries may borrow. */
 const bytesPerSeries = 600
@@ -122,6 +123,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
     queryMemory: new ThreadMemory(queryPool, ports.collectGarbage),
+    queried: new QueriedMetrics(clock),
     damagedFiles: new Set(),
     save: (shard) => open.save(shard),
     families: () => [...headFamilies(chunks, snapshotsDamaged, snapshots), ...metrics.families()],

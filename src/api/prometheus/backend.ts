@@ -15,6 +15,7 @@ import type { SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './write-routes.ts'
+import type { CardinalityBackend } from './cardinality-routes.ts'
 
 /** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */
 export interface ApiBackend {
@@ -25,6 +26,7 @@ export interface ApiBackend {
   readonly targets: TargetsBackend
   readonly rules: RulesBackend
   readonly status: StatusBackend
+  readonly cardinality: CardinalityBackend
   readonly admin: AdminBackend
   /** Receives samples of remote write. Used only with `enableRemoteWriteReceiver`. */
   readonly appender: Appender

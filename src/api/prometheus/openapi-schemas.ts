@@ -215,8 +215,9 @@ export const parts: Readonly<Record<string, Schema>> = {
     headStats: ref('HeadStats'),
     ...fields(
       listOf(ref('TSDBStat')),
-      'seriesCountByMetricName labelValueCountByLabelName memoryInBytesByLabelName seriesCountByLabelValuePair',
+      'seriesCountByMetricName labelValueCountByLabelName memoryInBytesByLabelName seriesCountByLabelValuePair seriesCountByFocusLabelValue?',
     ),
+    ...fields(integer, 'totalSeries?'),
   }),
   BlockDesc: record({ ulid: text, minTime: milliseconds, maxTime: milliseconds }),
   BlockStats: record(fields(integer, 'numSamples? numSeries? numChunks? numTombstones? numFloatSamples? numHistogramSamples?'), true),

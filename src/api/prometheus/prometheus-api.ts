@@ -27,6 +27,7 @@ import { labelRoutes, seriesRoute } from './series-routes.ts'
 import { statusRoutes } from './status-routes.ts'
 import { targetRoutes } from './target-routes.ts'
 import { writeRoutes } from './write-routes.ts'
+import { cardinalityRoutes } from './cardinality-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
@@ -146,6 +147,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...targetRoutes(edge),
     ...ruleRoutes(edge),
     ...statusRoutes(edge),
+    ...cardinalityRoutes(edge),
     ...adminRoutes(edge),
     ...writeRoutes(edge),
     ...notificationRoutes(edge),

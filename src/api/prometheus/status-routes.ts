@@ -8,11 +8,12 @@ import type { Labels } from '../../model/labels.ts'
 import { compileRegex } from '../../model/regex.ts'
 import { success, successText } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
-import { type ApiRoute, json, parameter } from './openapi-operation.ts'
+import { type ApiRoute, json, matchParameter, parameter } from './openapi-operation.ts'
 import { described, integer, listOf, mapOf, ref, text } from './openapi-schemas.ts'
-import { integerOf } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import { timeText } from './time-text.ts'
+import { cardinalityQuery, type CardinalityQuery } from './cardinality-routes.ts'
+import type { QueryLanguage } from './query-routes.ts'
 
 export interface StatusBackend {
   /** The current configuration, with secrets hidden. */
@@ -27,8 +28,7 @@ export interface StatusBackend {
   flagDefaults(): Readonly<Record<string, string>>
   buildInfo(): BuildInfoData
   runtimeInfo(): RuntimeInfo | Promise<RuntimeInfo>
-  /** `limit` is the maximum length of the four lists. */
-  tsdb(limit: number, signal: AbortSignal): Promise<TsdbStatus>
+  tsdb(query: CardinalityQuery, signal: AbortSignal): Promise<TsdbStatus>
   /** The content of meta.json of every block, sorted by time. */
   blocks(): Promise<readonly Readonly<Record<string, unknown>>[]>
   /** Also available while the server is starting. */
@@ -72,12 +72,12 @@ export type TsdbStatus = Readonly<{
   labelValueCountByLabelName: readonly NameCount[]
   memoryInBytesByLabelName: readonly NameCount[]
   seriesCountByLabelValuePair: readonly NameCount[]
+  /** The number of series that match the selectors. */
+  totalSeries: number
+  seriesCountByFocusLabelValue: readonly NameCount[]
 }>
 
-/** The maximum length of the lists in /status/tsdb. */
-const tsdbLimitMax = 10_000
-
-type Edge = EdgeOf<Readonly<{ status: StatusBackend }>>
+type Edge = EdgeOf<Readonly<{ status: StatusBackend; language: QueryLanguage }>>
 
 export function statusRoutes(edge: Edge): ApiRoute[] {
   return [...processRoutes(edge), ...storageRoutes(edge), selfMetricsRoute(edge), ...extensionRoutes(edge)]
@@ -154,7 +154,7 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
   ]
 }
 
-function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
+function storageRoutes({ backend: { status, language } }: Edge): ApiRoute[] {
   return [
     {
       methods: ['GET'],
@@ -164,19 +164,19 @@ function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
         tag: 'status',
         id: 'status-tsdb',
         summary: 'Content of the heads, and the names and labels with the most series',
-        parameters: [parameter('limit', 'Entries in each list. Default: 10.', integer, 10)],
+        parameters: [
+          parameter('limit', 'Entries in each list. Default: 10.', integer, 10),
+          parameter('topN', 'The same as limit.', integer, 10),
+          matchParameter('The lists count only series that fit one of these selectors.'),
+          parameter('focusLabel', 'Adds the list of the values of this label with the most series.', text, 'job'),
+        ],
         response: json('StatusTSDBOutputBody', ref('TSDBStatus')),
       },
       serverOnly: true,
       handler: async ({ form, signal }) => {
-        let limit = 10
-        const text = form.first('limit')
-        if (text !== '') {
-          limit = integerOr(text, 0)
-          if (limit < 1) throw badRequest('limit must be a positive number')
-          if (limit > tsdbLimitMax) throw badRequest(`limit must not exceed ${tsdbLimitMax}`)
-        }
-        const found = await status.tsdb(limit, signal)
+        const query = cardinalityQuery(form, language)
+        const found = await status.tsdb(query, signal)
+        const { totalSeries, seriesCountByFocusLabelValue } = found
         const data: TsdbStatusData = {
           headStats: {
             numSeries: found.numSeries,
@@ -189,6 +189,7 @@ function storageRoutes({ backend: { status } }: Edge): ApiRoute[] {
           labelValueCountByLabelName: found.labelValueCountByLabelName,
           memoryInBytesByLabelName: found.memoryInBytesByLabelName,
           seriesCountByLabelValuePair: found.seriesCountByLabelValuePair,
+          ...((query.matchers.length > 0 || query.focusLabel !== '') && { totalSeries, seriesCountByFocusLabelValue }),
         }
         return success(data)
       },
@@ -284,14 +285,6 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       },
     },
   ]
-}
-
-function integerOr(text: string, otherwise: number): number {
-  try {
-    return integerOf(text)
-  } catch {
-    return otherwise
-  }
 }
 
 /** Converts a family to the JSON form of io.prometheus.client.MetricFamily. */

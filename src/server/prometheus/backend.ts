@@ -2,7 +2,7 @@
 // Methods that need the storage are called only when it is ready; src/api sees to that.
 import { hostname } from 'node:os'
 import { parse, stringify } from 'yaml'
-import { Cancel } from '../../base/cancel.ts'
+import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { printDuration } from '../../model/duration.ts'
@@ -35,12 +35,16 @@ import { dashboards } from './dashboards.ts'
 import { withTargets } from './monitor-targets.ts'
 import { maxBlockMs } from '../storage/node-storage.ts'
 import { consoles } from './pages.ts'
-import { selectExemplars, seriesBackend, tsdbStatus } from './series-backend.ts'
+import { selectExemplars, seriesBackend } from './series-backend.ts'
 import type { Settings } from './settings.ts'
 import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { Storage } from '../storage/storage.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
+import { largest } from '../../base/extremes.ts'
+import type { CardinalityBackend } from '../../api/prometheus/cardinality-routes.ts'
+import { metricUse, seriesGrowth, tsdbStatus, type MetricUseDependencies } from './cardinality-backend.ts'
+import type { Reservation } from '../../base/query-memory/reservation.ts'
 
 export type BackendDependencies = Readonly<{
   settings: Settings
@@ -76,6 +80,10 @@ export type BackendDependencies = Readonly<{
   /** Asks this node's control plane. */
   request: <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 }>
+
+/** A new server has scraped all targets after one interval, and the time that discovery takes. Jobs with long intervals are small. */
+const settlingMsMax = 120_000
+const discoveryMs = 5_000
 
 export function apiBackend(deps: BackendDependencies): ApiBackend {
   const { settings } = deps
@@ -114,6 +122,18 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     samples: (query, signal) => series().samples(query, signal),
     chunks: (query, signal) => series().chunks(query, signal),
   }
+  const library = dashboards({
+    directory: settings.flags['web.dashboards'],
+    maps: deps.dashboardMaps,
+    clock: deps.clock,
+    scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
+    ruleGroups: () => deps.request(channels.ruleGroups, null),
+    labelValues: async (label, matchers) => {
+      const everything = { matchers: matchers.length === 0 ? [] : [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
+      return (await series().labelValues(label, everything, new Cancel())).values
+    },
+    metadata: () => deps.request(channels.metadata, ''),
+  })
   const external = (): Labels => deps.loaded().config.global.externalLabels
   const areShown = settings.flags['query.external-labels']
   return {
@@ -156,21 +176,33 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     }),
     ui: webApplication(),
     userAssets: userAssets(settings.flags['web.user-assets']),
-    dashboards: dashboards({
-      directory: settings.flags['web.dashboards'],
-      maps: deps.dashboardMaps,
-      clock: deps.clock,
-      scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
-      ruleGroups: () => deps.request(channels.ruleGroups, null),
-      labelValues: async (label, matchers) => {
-        const everything = { matchers: matchers.length === 0 ? [] : [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
-        return (await series().labelValues(label, everything, new Cancel())).values
-      },
-      metadata: () => deps.request(channels.metadata, ''),
-    }),
+    dashboards: library,
+    cardinality: cardinalityBackend(deps, library.showing),
     profiles: deps.profiles,
     cluster: deps.cluster,
     alertmanager: deps.alertmanager,
+  }
+}
+
+/**
+ * Counts series within the memory for queries. It gets memory before clients do, because it is needed most while the server is overloaded.
+ */
+function counting<T>(deps: BackendDependencies, signal: Cancellation, count: (reservation: Reservation) => Promise<T>): Promise<T> {
+  const demand = { priority: priorities.rule, signal, advice: 'drop series', timeoutMs: deps.settings.flags['query.timeout'] }
+  return deps.storage().workers.queryMemory.run(demand, count)
+}
+
+function cardinalityBackend(deps: BackendDependencies, dashboards: MetricUseDependencies['dashboards']): CardinalityBackend {
+  const language = queryLanguage(deps.settings.promql)
+  const ruleGroups: MetricUseDependencies['ruleGroups'] = () => deps.request(channels.ruleGroups, null)
+  return {
+    growth(query, windowMs, signal) {
+      const { global, scrapeJobs } = deps.loaded().config
+      const intervalMs = scrapeJobs.length === 0 ? global.scrapeIntervalMs : largest(scrapeJobs.map(({ options }) => options.intervalMs))
+      const times = { fromMs: deps.clock.nowMs() - windowMs, settlingMs: Math.min(intervalMs, settlingMsMax) + discoveryMs }
+      return counting(deps, signal, (reservation) => seriesGrowth(deps.storage().holders, query, times, reservation))
+    },
+    use: (metrics, signal) => metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
   }
 }
 
@@ -245,7 +277,7 @@ function statusBackend(deps: BackendDependencies): StatusBackend {
       godebug: '',
       storageRetention: retentionText(deps.loaded().config.storage),
     }),
-    tsdb: (limit) => tsdbStatus(deps.storage().holders, limit),
+    tsdb: (query, signal) => counting(deps, signal, (reservation) => tsdbStatus(deps.storage().holders, query, reservation)),
     async blocks() {
       return (await deps.storage().holders.requestAll(operations.blocks, null))
         .flat()

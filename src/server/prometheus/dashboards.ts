@@ -31,7 +31,7 @@ export function dashboards({
   ruleGroups,
   labelValues,
   metadata,
-}: DashboardDependencies): DashboardsBackend {
+}: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
   let opened: Promise<DashboardLibrary> | null = null
   const jobs: Jobs = {
     list: () => labelValues('job', []),
@@ -72,6 +72,7 @@ export function dashboards({
       return known.list(relatedMetrics(metrics, rules), exists)
     },
     open: async (uid) => ({ ...(await (await library()).open(uid)), scrapeInterval: printDuration(scrapeIntervalMs()) }),
+    showing: async (metrics) => (await library()).showing(metrics),
     file: async (uid) => (await library()).file(uid),
   }
 }

@@ -1,20 +1,17 @@
-// Answers requests for series, labels, exemplars and storage statistics: asks all storage workers, and merges their responses.
+// Answers requests for series, labels and exemplars: asks all storage workers, and merges their responses.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
-import { largest, smallest } from '../../base/extremes.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../model/labels.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
 import { unpackLabels } from '../../model/packed-labels.ts'
-import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
+import { minTimeMs } from '../../api/prometheus/parameters.ts'
 import { type Found, type QueryBackend, type SeriesExemplars } from '../../api/prometheus/query-routes.ts'
 import { type LatestSamples, type SeriesBackend } from '../../api/prometheus/series-routes.ts'
-import { type TsdbStatus } from '../../api/prometheus/status-routes.ts'
 import { LabelLists } from '../../../actors/query/label-lists.ts'
 import type { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { RemoteRead } from '../../../actors/remote-read/reader.ts'
 import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
-import { cardinalityOfAll } from '../../tsdb/head/cardinality.ts'
 import type { Storage } from '../storage/storage.ts'
 import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
 import {
@@ -142,27 +139,6 @@ export async function selectExemplars(
   const { selectors: matchers, startMs, endMs } = query
   const { answers, warnings } = await partly(holders, operations.exemplars, { matchers, startMs, endMs, limit: 0 }, query, signal)
   return { values: answers.flat().sort((a, b) => compareLabels(a.seriesLabels, b.seriesLabels)), warnings }
-}
-
-export async function tsdbStatus(holders: SeriesHolders, limit: number): Promise<TsdbStatus> {
-  const [statuses, { labelPairs, ...lists }] = await Promise.all([
-    holders.requestAll(operations.status, null),
-    cardinalityOfAll((request) => holders.requestAll(operations.cardinality, request), limit),
-  ])
-  const minTime = smallest(statuses.map((status) => status.minTime))
-  const maxTime = largest(statuses.map((status) => status.maxTime))
-  return {
-    numSeries: sum(statuses, (status) => status.series),
-    numLabelPairs: labelPairs ?? sum(statuses, (status) => status.labelPairs),
-    chunkCount: sum(statuses, (status) => status.chunks),
-    minTimeMs: Number.isFinite(minTime) ? minTime : maxTimeMs,
-    maxTimeMs: Number.isFinite(maxTime) ? maxTime : minTimeMs,
-    ...lists,
-  }
-}
-
-function sum<T>(list: readonly T[], of: (item: T) => number): number {
-  return list.reduce((total, item) => total + of(item), 0)
 }
 
 function mergeTexts(responses: readonly (readonly string[])[]): readonly string[] {

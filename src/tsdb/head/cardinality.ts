@@ -1,5 +1,7 @@
 // Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to show ten, so names
 // are made only for the entries that are shown.
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatchers } from '../../model/matching.ts'
 import type { Head } from './head.ts'
 import { selectSeries } from './select.ts'
 
@@ -9,9 +11,14 @@ export type Cardinality = Readonly<{
   labelValueCountByLabelName: readonly NameCount[]
   memoryInBytesByLabelName: readonly NameCount[]
   seriesCountByLabelValuePair: readonly NameCount[]
+  seriesCountByFocusLabelValue: readonly NameCount[]
 }>
-/** `fingerprints`: for each label name, those of its pairs. Present if requested, except from nodes of older versions. */
-export type HeadCardinality = Cardinality & Readonly<{ fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
+/**
+ * `series`: how many were counted. `fingerprints`: for each label name, those of its pairs, if requested. Nodes of older versions send
+ * neither, nor the list of the focus label.
+ */
+export type HeadCardinality = Cardinality &
+  Readonly<{ series?: number; fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
 /**
  * Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries named there instead.
  */
@@ -20,24 +27,30 @@ export type CardinalityRequest = Readonly<{
   least?: Readonly<Partial<Record<keyof Cardinality, number>>>
   of?: Readonly<Record<keyof Cardinality, readonly string[]>>
   withFingerprints?: boolean
+  scope?: CardinalityScope
 }>
+/** Counts only series that match one of the selectors, if there are any, and were created since a time. `focusLabel` is '' for none. */
+export type CardinalityScope = Readonly<{ matchers: readonly (readonly Matcher[])[]; focusLabel: string; createdFromMs?: number }>
 
-/** Gives the number of series that have a label pair. */
-type Counts = Readonly<{ count: (pair: number) => number }>
+/** The number of series, and of those that have a label pair. */
+type Counts = Readonly<{ series: number; count: (pair: number) => number }>
+
+const everything: CardinalityScope = { matchers: [], focusLabel: '' }
 
 /**
  * Sorts each list by falling value, then by name. Among equal values at the end of a list, the ones found first are kept.
  * @param shards counts only series of the shards marked with 1; null: all shards.
  */
 export function cardinality(head: Head, question: CardinalityRequest, shards: Uint8Array | null = null): HeadCardinality {
-  const { limit, least = {}, of, withFingerprints = false } = question
+  const { limit, least = {}, of, withFingerprints = false, scope = everything } = question
   const { pairs } = head
-  const postings = shards === null ? head.postings : countsOf(head, shards)
-  if (of !== undefined) return valuesOf(head, postings, of)
+  const postings = countsOf(head, scope, shards)
+  if (of !== undefined) return valuesOf(head, postings, of, scope.focusLabel)
   const metrics = new Largest(limit, least.seriesCountByMetricName)
   const valueCounts = new Largest(limit, least.labelValueCountByLabelName)
   const memory = new Largest(limit, least.memoryInBytesByLabelName)
   const pairCounts = new Largest(limit, least.seriesCountByLabelValuePair)
+  const focused = new Largest(limit, least.seriesCountByFocusLabelValue)
   const names = pairs.names()
   names.forEach((name, index) => {
     let values = 0
@@ -49,6 +62,7 @@ export function cardinality(head: Head, question: CardinalityRequest, shards: Ui
       bytes += pairs.prometheusBytes(pair) * count
       pairCounts.add(pair, count)
       if (name === '__name__') metrics.add(pair, count)
+      if (name === scope.focusLabel) focused.add(pair, count)
     }
     if (values === 0) return
     valueCounts.add(index, values)
@@ -59,6 +73,8 @@ export function cardinality(head: Head, question: CardinalityRequest, shards: Ui
     labelValueCountByLabelName: valueCounts.named((index) => names[index]!),
     memoryInBytesByLabelName: memory.named((index) => names[index]!),
     seriesCountByLabelValuePair: pairCounts.named((pair) => `${pairs.name(pair)}=${pairs.value(pair)}`),
+    seriesCountByFocusLabelValue: focused.named((pair) => pairs.value(pair)),
+    series: postings.series,
     ...(withFingerprints && { fingerprints: names.map((name) => [name, fingerprintsOf(head, postings, name)] as const) }),
   }
 }
@@ -68,16 +84,34 @@ function fingerprintsOf({ pairs }: Head, postings: Counts, name: string): Float6
   const out = new Float64Array(all.length)
   let n = 0
   for (const pair of all) if (postings.count(pair) > 0) out[n++] = pairs.fingerprint(pair)
-  return out.subarray(0, n)
+  // A copy, because a view would take its whole buffer to the main thread
+  return out.slice(0, n)
 }
 
-function countsOf(head: Head, shards: Uint8Array): Counts {
+function countsOf(head: Head, { matchers, createdFromMs }: CardinalityScope, shards: Uint8Array | null): Counts {
+  if (shards === null && matchers.length === 0 && createdFromMs === undefined)
+    return { series: head.live, count: (pair) => head.postings.count(pair) }
   const counts = new Uint32Array(head.pairs.count)
-  for (const series of selectSeries(head, [], shards)) for (const pair of head.pairsOf(series)) counts[pair]!++
-  return { count: (pair) => counts[pair]! }
+  const isCounted = new Uint8Array(head.count)
+  const fromUs = (createdFromMs ?? -Infinity) * 1000
+  let total = 0
+  for (const selector of matchers.length === 0 ? [[]] : matchers) {
+    for (const series of selectSeries(head, compileMatchers(selector), shards)) {
+      if (isCounted[series] === 1 || head.created[series]! < fromUs) continue
+      isCounted[series] = 1
+      total++
+      for (const pair of head.pairsOf(series)) counts[pair]!++
+    }
+  }
+  return { series: total, count: (pair) => counts[pair]! }
 }
 
-function valuesOf({ pairs }: Head, postings: Counts, of: Readonly<Record<keyof Cardinality, readonly string[]>>): Cardinality {
+function valuesOf(
+  { pairs }: Head,
+  postings: Counts,
+  of: Readonly<Record<keyof Cardinality, readonly string[]>>,
+  focusLabel: string,
+): Cardinality {
   const list = (names: readonly string[], valueOf: (name: string) => number): NameCount[] =>
     names.map((name) => ({ name, value: valueOf(name) })).filter(({ value }) => value > 0)
   const countOf = (name: string, value: string): number => {
@@ -87,6 +121,8 @@ function valuesOf({ pairs }: Head, postings: Counts, of: Readonly<Record<keyof C
   const sumOver = (name: string, of: (pair: number) => number): number => pairs.pairsOf(name).reduce((sum, pair) => sum + of(pair), 0)
   return {
     seriesCountByMetricName: list(of.seriesCountByMetricName, (name) => countOf('__name__', name)),
+    // Nodes of older versions do not ask for this list
+    seriesCountByFocusLabelValue: list(focusLabel === '' ? [] : of.seriesCountByFocusLabelValue, (value) => countOf(focusLabel, value)),
     labelValueCountByLabelName: list(of.labelValueCountByLabelName, (name) => sumOver(name, (pair) => Math.sign(postings.count(pair)))),
     memoryInBytesByLabelName: list(of.memoryInBytesByLabelName, (name) =>
       sumOver(name, (pair) => pairs.prometheusBytes(pair) * postings.count(pair)),
@@ -148,9 +184,10 @@ export function byValue(a: NameCount, b: NameCount): number {
 export async function cardinalityOfAll(
   ask: (question: CardinalityRequest) => Promise<readonly HeadCardinality[]>,
   limit: number,
-): Promise<Cardinality & Readonly<{ labelPairs: number | null }>> {
+): Promise<Cardinality & Readonly<{ labelPairs: number | null; series: number }>> {
   const first = await ask({ limit })
-  if (first.length === 1) return { ...first[0]!, labelPairs: null }
+  const series = first.reduce((sum, head) => sum + (head.series ?? 0), 0)
+  if (first.length === 1) return { ...first[0]!, labelPairs: null, series }
   const lists = Object.keys(merges) as (keyof Cardinality)[]
   const each = <T>(of: (list: keyof Cardinality) => T): Record<keyof Cardinality, T> =>
     Object.fromEntries(lists.map((list) => [list, of(list)])) as Record<keyof Cardinality, T>
@@ -161,7 +198,7 @@ export async function cardinalityOfAll(
   const valueCounts = distinctValues(candidates)
   const counted = { ...each(() => []), labelValueCountByLabelName: valueCounts }
   const labelPairs = valueCounts.reduce((sum, { value }) => sum + value, 0)
-  return { ...each((list) => merged([...all, counted], list, limit)), labelPairs }
+  return { ...each((list) => merged([...all, counted], list, limit)), labelPairs, series }
 }
 
 /** For each label name, the number of different values in all heads. */
@@ -194,12 +231,13 @@ const merges: Readonly<Record<keyof Cardinality, (a: number, b: number) => numbe
   labelValueCountByLabelName: Math.max,
   memoryInBytesByLabelName: add,
   seriesCountByLabelValuePair: add,
+  seriesCountByFocusLabelValue: add,
 }
 
-function merged(responses: readonly Cardinality[], list: keyof Cardinality, limit: number): NameCount[] {
+function merged(responses: readonly Partial<Cardinality>[], list: keyof Cardinality, limit: number): NameCount[] {
   const byName = new Map<string, number>()
   for (const response of responses) {
-    for (const { name, value } of response[list]) {
+    for (const { name, value } of response[list] ?? []) {
       const known = byName.get(name)
       byName.set(name, known === undefined ? value : merges[list](known, value))
     }

@@ -1,50 +1,172 @@
-// /tsdb-status: the metrics and labels with the most series and memory.
+// /tsdb-status: what has grown and what has the most series, in all series or in those of a job, a metric or a label.
+import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
 import type { TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
+import { useAddress, useParameter } from '../address.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useLater } from '../later.ts'
 import { useApi } from '../load.ts'
-import { Problem } from '../parts/elements.tsx'
-import { Rows } from '../parts/rows.tsx'
-import { bytesText, countText, timeText } from '../text.ts'
+import { Choice, Long, Problem } from '../parts/elements.tsx'
+import { bytesText, clockText, countText, timeText } from '../text.ts'
+import { CountList, selectorOf } from './parts/cardinality-lists.tsx'
+import { DropRule, isUnused, MetricUses, UseMark } from './parts/metric-use.tsx'
+import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 
-const lists = [
-  ['seriesCountByMetricName', 'Metrics with the most series'],
-  ['labelValueCountByLabelName', 'Labels with the most values'],
-  ['seriesCountByLabelValuePair', 'Label values with the most series'],
-  ['memoryInBytesByLabelName', 'Labels that take the most memory'],
+const windows = [
+  ['10m', 'last 10 minutes'],
+  ['1h', 'last hour'],
+  ['2h', 'last 2 hours'],
 ] as const
 
 export default function TsdbPage() {
-  const { answer, problem } = useApi<TsdbStatusData>('api/v1/status/tsdb', { limit: '20' })
-  const head = answer?.data.headStats
+  const { parameters } = useAddress()
+  const [job, metric, label] = ['job', 'metric', 'label'].map((name) => parameters.get(name) ?? '') as [string, string, string]
+  const scope = { job, metric, label }
   const Deleting = useLater(takesOrders(useFlags()), async () => (await import('./parts/delete-samples.tsx')).DeleteSamples)
+  const isTop = job + metric + label === ''
   return (
     <>
       <h1>Storage</h1>
-      <Problem text={problem} waits={answer === null} />
-      {head !== undefined && (
+      {!isTop && <Path scope={scope} />}
+      {/* The key keeps the lists of one scope from being shown under the name of the next */}
+      <Cardinality key={JSON.stringify(scope)} scope={scope} isTop={isTop} />
+      {isTop && Deleting !== null && <Deleting />}
+    </>
+  )
+}
+
+function Path({ scope: { job, metric, label } }: { scope: Scope }) {
+  const steps: readonly (readonly [kind: string, name: string, scope: Scope])[] = [
+    ['job', job, { job, metric: '', label: '' }],
+    ['metric', metric, { job, metric, label: '' }],
+    ['label', label, { job, metric, label }],
+  ]
+  return (
+    <p>
+      <ScopeLink to={{ job: '', metric: '', label: '' }}>All series</ScopeLink>
+      {steps
+        .filter(([, name]) => name !== '')
+        .map(([kind, name, to], i, shown) => (
+          <span key={kind}>
+            {' › '}
+            <span class="quiet">{kind}</span>{' '}
+            {i === shown.length - 1 ? (
+              <b>
+                <Long text={name} most={80} />
+              </b>
+            ) : (
+              <ScopeLink to={to}>{name}</ScopeLink>
+            )}
+          </span>
+        ))}
+    </p>
+  )
+}
+
+function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
+  const { job, metric, label } = scope
+  const [window, setWindow] = useParameter('window', '1h')
+  const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
+  const status = useApi<TsdbStatusData>('api/v1/status/tsdb', query)
+  const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { ...query, limit: '10', window })
+  const [counts, growth] = [status.answer?.data, grown.answer?.data]
+  const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(({ name }) => name)
+  const isKnown = counts !== undefined && !grown.isLoading && label === ''
+  const used = useApi<MetricUseData>(isKnown ? 'api/promhive/cardinality/use' : '', { metric: [...new Set(listed)] })
+  const use = used.answer?.data
+  if (counts === undefined) return <Problem text={status.problem} waits />
+
+  const { headStats: head, totalSeries = head.numSeries, seriesCountByFocusLabelValue: focused = [] } = counts
+  const metrics = {
+    what: 'Metric',
+    scopeOf: (name: string): Scope => ({ job, metric: name, label: '' }),
+    note: (name: string) => <UseMark use={use?.metrics.find((one) => one.name === name)} />,
+  }
+  const jobs = { what: 'Job', scopeOf: (name: string): Scope => ({ job: name, metric, label: '' }) }
+  const labels = { what: 'Label', unit: 'Values', scopeOf: (name: string): Scope => ({ job, metric, label: name }) }
+  const [showsJobs, showsMetrics, showsLabels] = [job + label === '', metric + label === '', label === '']
+  const ownLabels = <T extends Readonly<{ name: string }>>(rows: readonly T[]): T[] =>
+    rows.filter(({ name }) => (name !== '__name__' || metric === '') && (name !== 'job' || job === ''))
+  const unused = use?.metrics.filter(isUnused).map(({ name }) => name) ?? []
+  return (
+    <>
+      {isTop ? (
         <p>
           <b>{countText(head.numSeries)}</b> active series with {countText(head.numLabelPairs)} different labels.{' '}
           {head.maxTime > 0 && `In memory from ${timeText(head.minTime)} on.`}
         </p>
+      ) : (
+        <p>
+          <b>{countText(totalSeries)}</b> of {countText(head.numSeries)} active series.
+        </p>
       )}
-      <div class="columns two">
-        {answer !== null &&
-          lists
-            .filter(([name]) => answer.data[name].length > 0)
-            .map(([name, title]) => (
-              <section key={name}>
-                <h2>{title}</h2>
-                <Rows
-                  rows={answer.data[name].map((count) => [
-                    count.name,
-                    name === 'memoryInBytesByLabelName' ? bytesText(count.value) : count.value,
-                  ])}
-                />
-              </section>
-            ))}
+      <div class="bar">
+        <h2>What grew</h2>
+        <Choice value={window} choose={setWindow} options={windows} aria-label="Time in which series count as new" />
       </div>
-      {Deleting !== null && <Deleting />}
+      <Problem text={grown.problem || used.problem} waits={growth === undefined} />
+      {growth !== undefined && <Cause growth={growth} scope={scope} />}
+      {growth !== undefined && (
+        <div class="columns two">
+          {showsMetrics && <CountList title="Metrics with the most new series" rows={growth.seriesByMetricName} {...metrics} />}
+          {showsJobs && <CountList title="Jobs with the most new series" rows={growth.seriesByFocusLabelValue} {...jobs} />}
+          {showsLabels && metric !== '' && (
+            <CountList title="Labels with the most values in new series" rows={ownLabels(growth.newValuesByLabelName)} {...labels} />
+          )}
+          {!showsLabels && <CountList title="Values with the most new series" what={label} rows={growth.seriesByFocusLabelValue} />}
+        </div>
+      )}
+      <h2>What is largest</h2>
+      <div class="columns two">
+        {showsMetrics && <CountList title="Metrics with the most series" rows={counts.seriesCountByMetricName} {...metrics} />}
+        {showsJobs && <CountList title="Jobs with the most series" rows={focused} {...jobs} />}
+        {showsLabels && <CountList title="Labels with the most values" rows={ownLabels(counts.labelValueCountByLabelName)} {...labels} />}
+        {!showsLabels && <CountList title="Values with the most series" what={label} rows={focused} />}
+        {isTop && <CountList title="Label values with the most series" what="Label and value" rows={counts.seriesCountByLabelValuePair} />}
+        {isTop && (
+          <CountList
+            title="Labels that take the most memory"
+            rows={counts.memoryInBytesByLabelName}
+            {...labels}
+            unit="Size"
+            format={bytesText}
+          />
+        )}
+      </div>
+      {metric !== '' && use !== undefined && <MetricUses data={use} job={job} />}
+      {metric === '' && unused.length > 0 && (
+        <section>
+          <h2>Unused metrics</h2>
+          <p>
+            No rule and no dashboard of this server uses the metrics that are marked above, and no query has since{' '}
+            {clockText(use!.queriesSinceMs)}. Receivers of remote write and dashboards that are rarely opened elsewhere may still need them.
+          </p>
+          <DropRule metrics={unused} job={job} />
+        </section>
+      )}
     </>
+  )
+}
+
+function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
+  const { cause, addedSeries, sinceMs, seriesByMetricName } = growth
+  if (cause === null) return <p class="quiet">No series has been added. Those that a new server finds in its first scrapes do not count.</p>
+  const { job, metric, label, labelValues } = cause
+  return (
+    <p>
+      <b>{countText(addedSeries)}</b> series {addedSeries === 1 ? 'is' : 'are'} new since {clockText(sinceMs)}.{' '}
+      {scope.metric === '' && (
+        <>
+          {Math.round((100 * seriesByMetricName[0]!.added) / addedSeries)} % of them belong to{' '}
+          <ScopeLink to={{ job, metric, label: '' }}>{metric}</ScopeLink>
+          {job !== '' && scope.job === '' && <>, mostly in the job {job}</>}.{' '}
+        </>
+      )}
+      {labelValues > 1 && scope.label === '' && (
+        <>
+          The label <ScopeLink to={{ job: scope.job, metric, label }}>{label}</ScopeLink> has {countText(labelValues)} values in these
+          series.
+        </>
+      )}
+    </p>
   )
 }

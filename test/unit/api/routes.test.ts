@@ -45,8 +45,9 @@ describe('answers', () => {
     ['/api/v1/label/U__http_2e_status/values', { ...everything, name: 'http.status', matchers: [] }],
     ['/api/v1/label/http.status%2Fcode/values', { ...everything, name: 'http.status/code', matchers: [] }],
     ['/api/v1/series?match[]=up', { ...everything, matchers: [up] }],
-    ['/api/v1/status/tsdb', 10],
-    ['/api/v1/status/tsdb?limit=10000', 10_000],
+    ['/api/v1/status/tsdb', { limit: 10, matchers: [], focusLabel: '' }],
+    ['/api/v1/status/tsdb?limit=10000', { limit: 10_000 }],
+    ['/api/v1/status/tsdb?topN=3&match[]=up&focusLabel=job', { limit: 3, matchers: [up], focusLabel: 'job' }],
   ]
   for (const [path, asked] of rows) {
     it(`asks for what ${path} means`, async () => {
@@ -328,6 +329,7 @@ describe('refusals', () => {
       `invalid parameter "group_next_token": invalid group_next_token 'x'. were rule groups changed?`,
     ],
     ['/api/v1/status/tsdb?limit=0', 'limit must be a positive number'],
+    ['/api/v1/status/tsdb?topN=x', 'topN must be a positive number'],
     ['/api/v1/status/tsdb?limit=10001', 'limit must not exceed 10000'],
     ['/api/v1/status/self_metrics?metric_name_pattern=(', /^invalid metric_name_pattern: /],
   ]

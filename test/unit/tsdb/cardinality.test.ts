@@ -41,3 +41,26 @@ it('the largest entries over several heads are those of one head with everything
   expect(asked).toHaveLength(3)
   expect(await cardinalityOfAll(async (question) => [cardinality(whole, question)], 10)).toEqual({ ...one, labelPairs: null })
 })
+
+it('selectors, a focus label and a time of creation count what a plain list counts, over several heads and shards', async () => {
+  const rng = seededRng(3)
+  const heads = [newHead(), newHead()]
+  const all = Array.from({ length: 2000 }, (_, i) => {
+    const labels = { __name__: `m${rng.below(4)}`, job: `j${Math.floor(rng.next() ** 2 * 6)}`, id: `${i}`, user: `u${rng.below(300)}` }
+    const bytes = labelBytes(labelsFromObject(labels))
+    // As in a hive, both heads have all series, and each responds for one shard
+    for (const head of heads) head.series(bytes, 0, bytes.length, i % 2, i * 1000)
+    return labels
+  })
+  const matchers = [[{ name: '__name__', kind: '=~', value: 'm[01]' }], [{ name: 'job', kind: '=', value: 'j1' }]]
+  const scope = { matchers, focusLabel: 'job', createdFromMs: 500 }
+  const found = await cardinalityOfAll(
+    async (request) => heads.map((head, i) => cardinality(head, { ...request, scope }, Uint8Array.of(1 - i, i))),
+    3,
+  )
+  const wanted = all.slice(500).filter(({ __name__: name, job }) => name === 'm0' || name === 'm1' || job === 'j1')
+  const jobs = Array.from(Map.groupBy(wanted, ({ job }) => job), ([name, { length }]) => ({ name, value: length })) // prettier-ignore
+  expect(found.series).toBe(wanted.length)
+  expect(found.seriesCountByFocusLabelValue).toEqual(jobs.sort((a, b) => b.value - a.value).slice(0, 3))
+  expect(found.labelValueCountByLabelName[1]).toEqual({ name: 'user', value: new Set(wanted.map(({ user }) => user)).size })
+})

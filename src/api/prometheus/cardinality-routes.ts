@@ -1,0 +1,71 @@
+// /api/promhive/cardinality/*: finds the cause of a growing number of series, and the metrics that nobody would miss.
+import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { success } from '../edge/envelope.ts'
+import { badRequest, type Form } from '../edge/form.ts'
+import type { Route } from '../edge/routes.ts'
+import { durationOr, integerOf } from './parameters.ts'
+import type { EdgeOf } from './prometheus-edge.ts'
+import type { QueryLanguage } from './query-routes.ts'
+
+export type CardinalityQuery = Readonly<{
+  /** The maximum length of each list. */
+  limit: number
+  /** Counts only the series that match one of these selectors; all if there are none. */
+  matchers: readonly (readonly Matcher[])[]
+  /** The label whose values are listed; '' for none. */
+  focusLabel: string
+}>
+
+export interface CardinalityBackend {
+  /** Counts the series that were created within the last `windowMs`. */
+  growth(query: CardinalityQuery, windowMs: number, signal: Cancellation): Promise<GrowthData>
+  use(metrics: readonly string[], signal: Cancellation): Promise<MetricUseData>
+}
+
+const limitMax = 10_000
+const metricsMax = 200
+const hourMs = 3_600_000
+
+/** Reads Prometheus' parameter `limit`, and VictoriaMetrics' `topN`, `match[]` and `focusLabel`. */
+export function cardinalityQuery(form: Form, language: QueryLanguage): CardinalityQuery {
+  const name = form.first('limit') === '' ? 'topN' : 'limit'
+  const limit = form.first(name) === '' ? 10 : integerOr(form.first(name), 0)
+  if (limit < 1) throw badRequest(`${name} must be a positive number`)
+  if (limit > limitMax) throw badRequest(`${name} must not exceed ${limitMax}`)
+  const selectors = form.all('match[]').filter((text) => text !== '')
+  return { limit, matchers: selectors.map((text) => language.selector(text)), focusLabel: form.first('focusLabel') }
+}
+
+export function cardinalityRoutes({ backend }: EdgeOf<Readonly<{ cardinality: CardinalityBackend; language: QueryLanguage }>>): Route[] {
+  const own = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
+  return [
+    {
+      ...own,
+      path: '/api/promhive/cardinality/growth',
+      async handler({ form, cancellation }) {
+        const windowMs = durationOr(form, 'window') ?? hourMs
+        if (windowMs <= 0) throw badRequest('window must be positive')
+        return success(await backend.cardinality.growth(cardinalityQuery(form, backend.language), windowMs, cancellation))
+      },
+    },
+    {
+      ...own,
+      path: '/api/promhive/cardinality/use',
+      async handler({ form, cancellation }) {
+        const metrics = [...new Set(form.all('metric'))]
+        if (metrics.length > metricsMax) throw badRequest(`at most ${metricsMax} metrics can be checked at a time`)
+        return success(await backend.cardinality.use(metrics, cancellation))
+      },
+    },
+  ]
+}
+
+function integerOr(text: string, otherwise: number): number {
+  try {
+    return integerOf(text)
+  } catch {
+    return otherwise
+  }
+}

@@ -1,0 +1,154 @@
+// Counts the series of all heads by metric and label, for /api/v1/status/tsdb and the cardinality page.
+import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import type { Grown, GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
+import type { CardinalityQuery } from '../../api/prometheus/cardinality-routes.ts'
+import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
+import type { QueryLanguage } from '../../api/prometheus/query-routes.ts'
+import type { TsdbStatus } from '../../api/prometheus/status-routes.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import { metricNameLabel } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatcher } from '../../model/matching.ts'
+import {
+  cardinalityOfAll,
+  type Cardinality,
+  type CardinalityRequest,
+  type CardinalityScope,
+  type HeadCardinality,
+} from '../../tsdb/head/cardinality.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
+import { namesMetrics } from '../../../actors/storage-shard/worker/queried-metrics.ts'
+
+export async function tsdbStatus(
+  holders: SeriesHolders,
+  { limit, ...scope }: CardinalityQuery,
+  signal?: Cancellation,
+): Promise<TsdbStatus> {
+  const [statuses, { labelPairs, series, ...lists }] = await Promise.all([
+    holders.requestAll(operations.status, null),
+    cardinalityOfAll(counter(holders, scope, signal), limit),
+  ])
+  const total = (of: 'series' | 'labelPairs' | 'chunks'): number => statuses.reduce((sum, status) => sum + status[of], 0)
+  const minTime = smallest(statuses.map((status) => status.minTime))
+  const maxTime = largest(statuses.map((status) => status.maxTime))
+  const isWhole = scope.matchers.length === 0
+  // Several heads share pairs, which must count once. The statistics are those of all series, whatever the selectors are
+  const needsAll = !isWhole && labelPairs !== null
+  const allPairs = needsAll
+    ? (await cardinalityOfAll(counter(holders, { matchers: [], focusLabel: '' }, signal), 1)).labelPairs
+    : labelPairs
+  return {
+    numSeries: total('series'),
+    numLabelPairs: allPairs ?? total('labelPairs'),
+    chunkCount: total('chunks'),
+    minTimeMs: Number.isFinite(minTime) ? minTime : maxTimeMs,
+    maxTimeMs: Number.isFinite(maxTime) ? maxTime : minTimeMs,
+    totalSeries: isWhole ? total('series') : series,
+    ...lists,
+  }
+}
+
+/**
+ * @param fromMs series created since then are new.
+ * @param settlingMs how long a new server needs to scrape every target once. What it finds in this time was there before, and is not new.
+ */
+export async function seriesGrowth(
+  holders: SeriesHolders,
+  { limit, ...scope }: CardinalityQuery,
+  { fromMs, settlingMs }: Readonly<{ fromMs: number; settlingMs: number }>,
+  signal?: Cancellation,
+): Promise<GrowthData> {
+  const statuses = await holders.requestAll(operations.status, null)
+  const oldestMs = smallest(statuses.flatMap(({ minTime, blocksFromMs }) => [minTime, blocksFromMs]))
+  const sinceMs = Number.isFinite(oldestMs) ? Math.max(fromMs, oldestMs + settlingMs) : fromMs
+  const addedIn = (within: CardinalityScope, most: number): ReturnType<typeof cardinalityOfAll> =>
+    cardinalityOfAll(counter(holders, { ...within, createdFromMs: sinceMs }, signal), most)
+  const added = await addedIn(scope, limit)
+  const names = (list: keyof Cardinality): string[] => added[list].map(({ name }) => name)
+  const of = {
+    seriesCountByMetricName: names('seriesCountByMetricName'),
+    seriesCountByFocusLabelValue: names('seriesCountByFocusLabelValue'),
+    labelValueCountByLabelName: [],
+    memoryInBytesByLabelName: [],
+    seriesCountByLabelValuePair: [],
+  }
+  const totals = await counter(holders, scope, signal)({ limit, of })
+  const grown = (list: keyof Cardinality): Grown[] => {
+    const present = new Map<string, number>()
+    for (const { name, value } of totals.flatMap((one) => one[list])) present.set(name, (present.get(name) ?? 0) + value)
+    // Series may have been removed between the two requests
+    return added[list].map(({ name, value }) => ({ name, added: value, value: Math.max(value, present.get(name) ?? 0) }))
+  }
+  const metric = added.seriesCountByMetricName[0]?.name
+  let cause: GrowthData['cause'] = null
+  if (metric !== undefined) {
+    const named: Matcher = { name: metricNameLabel, kind: '=', value: metric }
+    const matchers = (scope.matchers.length === 0 ? [[]] : scope.matchers).map((selector) => [...selector, named])
+    const ofMetric = await addedIn({ matchers, focusLabel: 'job' }, 2)
+    const label = ofMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
+    cause = { metric, job: ofMetric.seriesCountByFocusLabelValue[0]?.name ?? '', label: label?.name ?? '', labelValues: label?.value ?? 0 }
+  }
+  return {
+    sinceMs,
+    addedSeries: added.series,
+    seriesByMetricName: grown('seriesCountByMetricName'),
+    seriesByFocusLabelValue: grown('seriesCountByFocusLabelValue'),
+    newValuesByLabelName: added.labelValueCountByLabelName,
+    cause,
+  }
+}
+
+/**
+ * Returns the function that sends a request to all heads. Nodes of older versions would ignore a scope, so a request with one has an
+ * operation that they refuse.
+ */
+function counter(holders: SeriesHolders, scope: CardinalityScope, signal?: Cancellation): Parameters<typeof cardinalityOfAll>[0] {
+  const isWhole = scope.matchers.length === 0 && scope.focusLabel === '' && scope.createdFromMs === undefined
+  const count = (request: CardinalityRequest): Promise<HeadCardinality[]> =>
+    isWhole
+      ? holders.requestAll(operations.cardinality, request, signal)
+      : holders.requestAll(operations.scopedCardinality, { ...request, scope }, signal)
+  // Each round needs the memory only until the next one begins
+  return (request) => reservationOf(signal)?.handOver(() => count(request)) ?? count(request)
+}
+
+export type MetricUseDependencies = Readonly<{
+  holders: SeriesHolders
+  language: QueryLanguage
+  ruleGroups: () => Promise<readonly RuleGroupStatus[]>
+  /** For each metric, the titles of the dashboards that show it. */
+  dashboards: (metrics: readonly string[]) => Promise<readonly (readonly string[])[]>
+}>
+
+/** Metrics that the server adds to every scrape, and those of alerts. */
+const generated =
+  /^(up|ALERTS|ALERTS_FOR_STATE|scrape_(duration_seconds|samples_\w+|series_added|timeout_seconds|sample_limit|body_size_bytes))$/
+
+export async function metricUse(deps: MetricUseDependencies, metrics: readonly string[], signal?: Cancellation): Promise<MetricUseData> {
+  const [reads, groups, dashboards] = await Promise.all([
+    deps.holders.requestAll(operations.queriedMetrics, metrics, signal),
+    deps.ruleGroups(),
+    deps.dashboards(metrics),
+  ])
+  const rules = groups.flatMap((group) => group.rules)
+  const recorded = new Set(rules.filter(({ kind }) => kind === 'recording').map(({ name }) => name))
+  const readers = metrics.map(() => new Set<string>())
+  for (const { name, query } of rules) {
+    for (const selector of deps.language.selectorsOf(query).filter(namesMetrics)) {
+      const matchers = selector.filter((matcher) => matcher.name === metricNameLabel).map(compileMatcher)
+      for (const [i, metric] of metrics.entries()) if (matchers.every((matcher) => matcher.matches(metric))) readers[i]!.add(name)
+    }
+  }
+  return {
+    queriesSinceMs: largest(reads.map(({ sinceMs }) => sinceMs)),
+    metrics: metrics.map((name, i) => ({
+      name,
+      rules: [...readers[i]!],
+      dashboards: dashboards[i]!,
+      queriedMs: largest(reads.map(({ lastMs }) => lastMs[i]!)) || null,
+      isGenerated: generated.test(name) || recorded.has(name),
+    })),
+  }
+}

@@ -1,0 +1,56 @@
+// The lists of the cardinality page, whose rows lead to a narrower scope.
+import type { ComponentChildren } from 'preact'
+import { Facts, Long, MetricName } from '../../parts/elements.tsx'
+import { countText } from '../../text.ts'
+import { ScopeLink, type Scope } from '../../parts/scope-link.tsx'
+
+/** '' for all series. */
+export function selectorOf({ job, metric, label }: Scope): string {
+  const matchers = [
+    metric !== '' && `__name__=${JSON.stringify(metric)}`,
+    job !== '' && `job=${JSON.stringify(job)}`,
+    label !== '' && `${JSON.stringify(label)}!=""`,
+  ].filter((matcher) => matcher !== false)
+  return matchers.length === 0 ? '' : `{${matchers.join(',')}}`
+}
+
+type Props = Readonly<{
+  title: string
+  /** Titles of the columns with the names and the numbers. */
+  what: string
+  unit?: string
+  rows: readonly Readonly<{ name: string; value: number; added?: number }>[]
+  /** Where a row leads; undefined if rows are not links. */
+  scopeOf?: (name: string) => Scope
+  note?: (name: string) => ComponentChildren
+  format?: (value: number) => string
+}>
+
+export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, format = countText }: Props) {
+  if (rows.length === 0) return null
+  const hasGrowth = rows[0]!.added !== undefined
+  return (
+    <section class="counted">
+      <h3>{title}</h3>
+      <Facts columns={hasGrowth ? [what, '#Before', '#New', '#Now'] : [what, `#${unit}`]}>
+        {rows.map(({ name, value, added }) => (
+          <tr key={name}>
+            <td>
+              {scopeOf === undefined ? (
+                <Long text={name} most={80} />
+              ) : (
+                <ScopeLink to={scopeOf(name)}>
+                  <MetricName name={name} />
+                </ScopeLink>
+              )}{' '}
+              {note?.(name)}
+            </td>
+            {added !== undefined && <td class="number">{countText(value - added)}</td>}
+            {added !== undefined && <td class="number">+{countText(added)}</td>}
+            <td class="number">{format(value)}</td>
+          </tr>
+        ))}
+      </Facts>
+    </section>
+  )
+}

@@ -1,0 +1,84 @@
+// What grew and what is unused, over a real storage with one worker and with several, also after a restart.
+import { expect, it } from 'vitest'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { labelsFromObject } from '../../src/model/labels.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { plan } from '../../src/promql/engine.ts'
+import { stableFeatures } from '../../src/promql/parse/parse.ts'
+import { metricUse, seriesGrowth, tsdbStatus } from '../../src/server/prometheus/cardinality-backend.ts'
+import { parsed, queryLanguage } from '../../src/server/prometheus/language.ts'
+import { compileRegex } from '../../src/model/regex.ts'
+import { dropRule } from '../../src/ui/relabel-rule.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { parse } from 'yaml'
+
+const startMs = 1_699_999_920_000
+const language = queryLanguage(stableFeatures)
+
+it.each([1, 2])('%i workers', async (workers) => {
+  const options = { ...smallWorld, chunkRangeMs: 7_200_000, walSegmentBytes: 1 << 20, workers }
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, options)
+  let storage = await world.open()
+  const append = (name, job, length) => {
+    const labels = (i) => labelsFromObject({ __name__: name, job, user_id: `${i}`, code: `${i % 3}` })
+    const handles = Uint32Array.from({ length }, (_, i) => storage.appender.open(labels(i)))
+    return world.run(
+      storage.appender.append({ length, handles, values: new Float64Array(length), times: null, timeMs: world.clock.nowMs() }),
+    )
+  }
+  await append('large', 'node', 500)
+  await append('requests', 'shop', 5)
+  await world.clock.advance(60_000)
+  await append('requests', 'shop', 300)
+  await append('small', 'node', 10)
+  await world.run(storage.close())
+  storage = await world.open()
+
+  const all = { limit: 10, matchers: [], focusLabel: 'job' }
+  const growth = (fromMs) => world.run(seriesGrowth(storage.holders, all, { fromMs, settlingMs: 20_000 }))
+  expect(await growth(startMs - 3_600_000)).toMatchObject({
+    sinceMs: startMs + 20_000,
+    addedSeries: 305,
+    seriesByMetricName: [{ name: 'requests', added: 295, value: 300 }, { name: 'small', added: 10, value: 10 }],
+    seriesByFocusLabelValue: [{ name: 'shop', added: 295, value: 300 }, { name: 'node', added: 10, value: 510 }],
+    cause: { metric: 'requests', job: 'shop', label: 'user_id', labelValues: 295 },
+  }) // prettier-ignore
+  expect(await growth(world.clock.nowMs() + 1)).toMatchObject({ addedSeries: 0, seriesByMetricName: [], cause: null })
+  expect(
+    await world.run(tsdbStatus(storage.holders, { limit: 1, matchers: [language.selector('requests')], focusLabel: 'code' })),
+  ).toMatchObject({
+    numSeries: 810,
+    numLabelPairs: 508,
+    totalSeries: 300,
+    seriesCountByFocusLabelValue: [{ value: 100 }],
+  })
+
+  const rules = [
+    { kind: 'alerting', name: 'Slow', query: 'rate({__name__=~"req.*"}[5m]) > 1' },
+    { kind: 'recording', name: 'all:count', query: 'count({__name__=~".+"})' },
+  ]
+  const deps = { holders: storage.holders, language, ruleGroups: async () => [{ rules }], dashboards: async (names) => names.map(() => []) }
+  const uses = async () => (await world.run(metricUse(deps, ['requests', 'large', 'small', 'all:count']))).metrics
+  const queried = async () => (await uses()).filter(({ queriedMs }) => queriedMs !== null).map(({ name }) => name)
+  const query = (text) => {
+    const { leaves } = plan(parsed(text, stableFeatures), { startMs, endMs: startMs, stepMs: 0, lookbackMs: 1, features: stableFeatures })
+    const request = { leaves: leaves.map(({ leaf }) => leaf), request: { samplesMax: 1e6, timeoutMs: 1000 } }
+    return world.run(storage.holders.requestAll(operations.runLeaves, request))
+  }
+  expect((await uses()).map(({ rules, isGenerated }) => [rules, isGenerated])).toEqual([[['Slow'], false], [[], false], [[], false], [[], true]]) // prettier-ignore
+  await query('count({job="node"}) + count({__name__=~".+"})')
+  expect(await queried()).toEqual([])
+  await query('sum(small)')
+  await world.run(storage.holders.requestAll(operations.latest, { matchers: [language.selector('{job="shop"}')], startMs, endMs: startMs }))
+  expect(await queried()).toEqual(['requests', 'small'])
+  await world.run(storage.close())
+})
+
+it('the relabelling rule drops exactly the given metrics', () => {
+  const names = ['http.server.duration', 'on', 'a"b\\c|d']
+  const [rule] = parse(dropRule(names)).metric_relabel_configs
+  expect(rule).toMatchObject({ source_labels: ['__name__'], action: 'drop' })
+  const regex = compileRegex(rule.regex, { anchored: true })
+  expect([...names, 'http_server_duration', 'd'].filter((name) => regex.test(name))).toEqual(names)
+})
