@@ -89,7 +89,7 @@ async function causes(server) {
   const growth = async (selector) =>
     (await (await fetch(`${server.url}/api/promhive/cardinality/growth?${new URLSearchParams({ 'match[]': selector })}`)).json()).data
   const metrics = (await growth('')).seriesByMetricName.slice(0, 2).map(({ name }) => name)
-  return (await Promise.all(metrics.map(async (name) => `${name}{${(await growth(name)).cause.label}}`))).sort()
+  return (await Promise.all(metrics.map(async (name) => `${name}{${(await growth(name)).cause.label}}`))).sort((a, b) => a.localeCompare(b))
 }
 
 it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under overload`, { timeout: loadMs + 900_000 }, async () => {
