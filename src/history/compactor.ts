@@ -23,6 +23,11 @@ import { uploadBlock } from './blocks/upload.ts'
 
 const copiedAtOnceBytes = 8 << 20
 const cacheBytes = 8 << 20
+/**
+ * Only small chunks are joined, because their header and index entry take much of their space. Joining larger ones means decoding and
+ * encoding all samples, which triples the time of a merge.
+ */
+const joinedBytesMax = 256
 /** Series checked between two pauses. */
 const seriesPerStep = 64
 
@@ -102,7 +107,7 @@ async function merged(
       resolutionMs !== from
         ? downsampleBlock(disk, directory, readers[0]!, from, resolutionMs)
         : from === 0
-          ? compactBlocks(disk, directory, readers)
+          ? compactBlocks(disk, directory, readers, undefined, 'xor', joinedBytesMax)
           : joinCoarseBlocks(disk, directory, readers)
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) await clock.sleep(0) // lets queries run in between

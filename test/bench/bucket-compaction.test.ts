@@ -9,12 +9,11 @@ import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { decodeParts, downsampledEncoding } from '../../src/history/downsampling/downsampled.ts'
 import { History } from '../../src/history/history.ts'
-import { labelsFromObject } from '../../src/model/labels.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { PageCache } from '../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../src/tsdb/block/reader.ts'
-import { generateBucket, generatedExternalLabels, generatedStartMs, generatedValue } from '../support/buckets/generated.ts'
+import { generateBucket, generatedStartMs, generatedValue } from '../support/buckets/generated.ts'
 import { freePort, installed, temporaryDirectory } from '../support/processes.ts'
 
 const isLarge = process.env['BENCH'] === '1'
@@ -23,7 +22,8 @@ const thanos = process.env['THANOS'] ?? 'thanos'
 const [disk, clock] = [nodeDisk(), nodeClock()]
 
 async function ownSeconds(bucket: string, directory: string): Promise<number> {
-  const identity = { externalLabels: labelsFromObject(generatedExternalLabels), replicaLabels: [] }
+  // As the blocks of a retired server, all are downsampled. Its own newest ones a server would leave for later, unlike Thanos
+  const identity = { externalLabels: ['cluster', 'compactor'], replicaLabels: [] }
   const options = { directory, cacheBytes: 1e9, listEveryMs: 1e9, identity, maintenance: { compacts: 'on' as const } }
   const before = process.cpuUsage()
   const history = new History(options, { bucket: new DirectoryBucket(disk, bucket), disk, clock, logger: silentLogger })
@@ -79,7 +79,7 @@ it('a month is merged and downsampled', { timeout: 3_600_000 }, async () => {
   const compares = isLarge && installed(thanos)
   if (compares) cpSync(`${path}/own`, `${path}/thanos`, { recursive: true })
   const own = await ownSeconds(`${path}/own`, `${path}/own-data`)
-  expect(await checkedDays(`${path}/own`)).toBeGreaterThanOrEqual(14)
+  expect(await checkedDays(`${path}/own`)).toBe(30)
   if (isLarge) console.log(`Promhive: ${own.toFixed(1)} s CPU, ${await checkedDays(`${path}/own`)} days at 1 h`)
   if (!compares) return
   const theirs = await thanosSeconds(`${path}/thanos`, `${path}/thanos-data`)

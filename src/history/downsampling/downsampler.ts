@@ -12,8 +12,11 @@ import { counterReset, type Histogram } from '../../model/histogram.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { chunkEncoding } from '../../tsdb/chunks/decode.ts'
 import { encodeChunks, samplesPerChunk, type ChunkData } from '../../tsdb/chunks/encode.ts'
-import { encodeXor } from '../../tsdb/chunks/xor.ts'
+import { encodeXorView } from '../../tsdb/chunks/xor.ts'
 import { decodeParts, downsampledEncoding } from './downsampled.ts'
+
+/** Finer points, or samples: then `counts` is null, and all other values are the same column. */
+type FloatColumns = Readonly<Record<'times' | 'sums' | 'minima' | 'maxima' | 'counters', Float64Array> & { counts: Float64Array | null }>
 
 export class Downsampler {
   readonly #resolutionMs: number
@@ -43,6 +46,7 @@ export class Downsampler {
 
   /** All samples of the series, as they were scraped. */
   addSamples({ times, values, histograms, length }: SampleColumns): void {
+    const floats = { times, counts: null, sums: values, minima: values, maxima: values, counters: values }
     for (let i = 0; i < length; i++) {
       const time = times[i]!
       const histogram = histograms?.[i] ?? null
@@ -55,6 +59,7 @@ export class Downsampler {
       if (this.#histogram !== null || (time > this.#endMs && this.#count.length >= samplesPerChunk - 1)) this.#cut()
       this.#grow(time, value)
       this.#addFloat(time, 1, value, value, value)
+      if (histograms === null) i = this.#addRun(floats, i + 1, length, samplesPerChunk - 1) - 1
     }
   }
 
@@ -68,7 +73,9 @@ export class Downsampler {
     }
     if (this.#histogram !== null || this.#count.length >= samplesPerChunk - 1) this.#cut()
     this.#grow(counter.times[0]!, counter.values[0]!)
-    for (let i = 0; i < count.length; i++) {
+    const counters = counter.values.subarray(1)
+    const floats = { times: count.times, counts: count.values, sums: sum.values, minima: min.values, maxima: max.values, counters }
+    for (let i = 0; i < count.length; i = this.#addRun(floats, i + 1, count.length, Infinity)) {
       this.#grow(count.times[i]!, counter.values[i + 1]!)
       this.#addFloat(count.times[i]!, count.values[i]!, sum.values[i]!, min.values[i]!, max.values[i]!)
     }
@@ -81,6 +88,60 @@ export class Downsampler {
     const chunks = this.#chunks
     this.#chunks = []
     return chunks
+  }
+
+  /**
+   * The fast path, which continues after `#addFloat` with its state in local variables. It stops at a NaN, and before it would close more
+   * than `windowsMax` windows of the chunk. Returns the index at which it has stopped.
+   */
+  #addRun({ times, counts, sums, minima, maxima, counters }: FloatColumns, from: number, to: number, windowsMax: number): number {
+    const parts = [this.#count, this.#sum, this.#min, this.#max, this.#counter] as const
+    for (const part of parts) part.reserve(Math.min(to - from, windowsMax))
+    const [count, sum, min, max, counter] = parts
+    const resolutionMs = this.#resolutionMs
+    let closed = count.length
+    let endMs = this.#endMs
+    let samples = this.#samples
+    let total = this.#total
+    let lowest = this.#lowest
+    let highest = this.#highest
+    let grown = this.#grown
+    let before = this.#before
+    let i = from
+    for (; i < to && !Number.isNaN(sums[i]); i++) {
+      if (times[i]! > endMs) {
+        if (closed >= windowsMax) break
+        // the counter has the chunk's first value before its windows
+        count.times[closed] = sum.times[closed] = min.times[closed] = max.times[closed] = counter.times[closed + 1] = endMs
+        count.values[closed] = samples
+        sum.values[closed] = total
+        min.values[closed] = lowest
+        max.values[closed] = highest
+        counter.values[++closed] = grown
+        endMs = (Math.floor(times[i]! / resolutionMs) + 1) * resolutionMs - 1
+        samples = total = 0
+        lowest = Infinity
+        highest = -Infinity
+      }
+      samples += counts === null ? 1 : counts[i]!
+      total += sums[i]!
+      lowest = Math.min(lowest, minima[i]!)
+      highest = Math.max(highest, maxima[i]!)
+      const value = counters[i]!
+      grown += value < before ? value : value - before
+      before = value
+    }
+    count.length = sum.length = min.length = max.length = closed
+    counter.length = closed + 1
+    this.#endMs = endMs
+    this.#lastMs = times[i - 1]!
+    this.#samples = samples
+    this.#total = total
+    this.#lowest = lowest
+    this.#highest = highest
+    this.#grown = this.#closing = grown
+    this.#before = before
+    return i
   }
 
   #grow(time: number, value: number): void {
@@ -175,8 +236,10 @@ function asFloat(histogram: Histogram, isGauge: boolean): Histogram {
   return { ...histogram, isFloat: true, counterReset: isGauge ? counterReset.gauge : counterReset.unknown }
 }
 
+const out = new ByteWriter(4096)
+
 function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
-  const out = new ByteWriter()
+  out.length = 0
   for (const part of parts) {
     if (part === null) {
       out.uvarint(0)
@@ -184,7 +247,7 @@ function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
     }
     let encoding: number = chunkEncoding.xor
     let bytes: Uint8Array
-    if (part.histograms === null) bytes = encodeXor(part.times, part.bits, 0, part.length)
+    if (part.histograms === null) bytes = encodeXorView(part.times, part.bits, 0, part.length)
     else {
       const chunks = encodeChunks(part)
       assert(chunks.length === 1, 'consecutive histograms do not fit into a chunk')

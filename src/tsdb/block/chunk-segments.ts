@@ -48,10 +48,9 @@ export class ChunkSegmentsWriter {
     let file = this.#file
     if (file === null || (file.position + size > this.#segmentBytesMax && file.position > headerBytes)) file = this.#cut()
     const ref = this.#segment * refUnit + file.position
-    const lengthBytes = head.length - 1
-    file.raw(head.bytes.subarray(0, lengthBytes))
+    for (let i = 0; i < head.length - 1; i++) file.u8(head.bytes[i]!)
     file.startCrc()
-    file.raw(head.bytes.subarray(lengthBytes, head.length))
+    file.u8(encoding)
     file.raw(data)
     file.putCrc()
     return ref

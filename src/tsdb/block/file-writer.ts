@@ -36,22 +36,26 @@ export class FileWriter {
       this.#flushed += bytes.length
       return
     }
-    if (this.#used + bytes.length > bufferBytes) this.flush()
-    const need = this.#used + bytes.length
+    this.#reserve(bytes.length)
+    this.#buffer.set(bytes, this.#used)
+    this.#used += bytes.length
+  }
+  #reserve(length: number): void {
+    if (this.#used + length > bufferBytes) this.flush()
+    const need = this.#used + length
     if (need > this.#buffer.length) {
       const larger = new Uint8Array(Math.min(bufferBytes, Math.max(need, this.#buffer.length * 4)))
       larger.set(this.#buffer.subarray(0, this.#used))
       this.#buffer = larger
     }
-    this.#buffer.set(bytes, this.#used)
-    this.#used += bytes.length
+  }
+  u8(value: number): void {
+    this.#reserve(1)
+    this.#buffer[this.#used++] = value
+    this.#crc = crc32c(this.#buffer, this.#used - 1, this.#used, this.#crc)
   }
   u32(value: number): void {
-    scratch[0] = value >>> 24
-    scratch[1] = value >>> 16
-    scratch[2] = value >>> 8
-    scratch[3] = value
-    this.raw(four)
+    for (let shift = 24; shift >= 0; shift -= 8) this.u8(value >>> shift)
   }
   /** Writes the first `count` numbers. */
   words(values: Uint32Array, count: number): void {
@@ -94,8 +98,6 @@ export class FileWriter {
     this.#file.close()
   }
 }
-const scratch = new Uint8Array(4)
-const four = scratch.subarray(0, 4)
 const zeros = new Uint8Array(16)
 const wordsAtOnce = 4096
 const part = new Uint8Array(wordsAtOnce * 4)

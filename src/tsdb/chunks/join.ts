@@ -31,15 +31,16 @@ const columns = new SampleColumns()
  * @param floats encoding of packed chunks.
  * @param perChunk number of samples in a full chunk of the input. @param packAll also packs chunks that have no neighbour to join. Times of
  * their first and last samples must then be exact, as those of the head are.
+ * @param bytesMax the largest size of the chunks that become one.
  */
 export function joinChunks(
   chunks: readonly ChunkData[],
   perChunk = samplesPerChunk,
   packAll = false,
   floats: FloatEncoding = 'xor',
+  bytesMax = packAll ? packedBytesMax : joinedBytesMax,
 ): ChunkData[] {
   const samplesMax = Math.min(chunkSamplesMax, perChunk * chunksPerJoin)
-  const bytesMax = packAll ? packedBytesMax : joinedBytesMax
   const out: ChunkData[] = []
   for (let i = 0; i < chunks.length;) {
     let end = i + 1

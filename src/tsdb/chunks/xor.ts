@@ -5,9 +5,11 @@
 //
 //   ΔΔt   0  none     10 + 14 bits     110 + 17     1110 + 20     1111 + 64
 //   xor   0  same value     10 + bits within the window before     11 + leading zeros <5> + bit count <6> (0 = 64) + bits
+import { assert } from '../../base/assert.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { appendXor, chunkTimeMax, XorStates, xorSampleBytesMax } from './xor-append.ts'
+import { appendXorRun } from './xor-run.ts'
 
 /**
  * Chunks at the end of their memory are copied into this buffer before decoding, so that the loop may read past their end without a check.
@@ -245,12 +247,20 @@ let output = new Uint8Array(4096)
  *   times  Float64Array  ms, integers      bits  Uint32Array over the buffer of the values column
  */
 export function encodeXor(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {
-  const need = (to - from) * xorSampleBytesMax + 2
+  return encodeXorView(times, bits, from, to).slice()
+}
+
+/** Like `encodeXor`, but returns a view that is valid until the next call of either function. */
+export function encodeXorView(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {
+  assert(to - from <= 0xffff, 'XOR chunk is full')
+  const need = (to - from + 1) * xorSampleBytesMax + 2
   if (output.length < need) output = new Uint8Array(need)
+  else output.fill(0, 0, encoding.byteLength(0))
   encoding.clear(0)
-  for (let i = from; i < to; i++) appendXor(encoding, 0, output, 0, times, bits, i)
-  const length = encoding.byteLength(0)
-  const chunk = output.slice(0, length)
-  output.fill(0, 0, length)
-  return chunk
+  for (let i = from; i < to;) {
+    const next = appendXorRun(encoding, 0, output, 0, output.length, times, bits, i, to, chunkTimeMax)
+    if (next > i) i = next
+    else appendXor(encoding, 0, output, 0, times, bits, i++)
+  }
+  return output.subarray(0, encoding.byteLength(0))
 }

@@ -15,6 +15,8 @@ const merged = new SampleColumns()
  * @returns chunks that are sorted by time and do not overlap
  */
 export function mergeChunks(chunks: readonly ChunkData[]): ChunkData[] {
+  // Fast path: blocks of successive times
+  if (chunks.every((chunk, i) => i === 0 || chunks[i - 1]!.maxTime < chunk.minTime)) return [...chunks]
   const order = chunks.map((chunk, rank) => ({ chunk, rank }))
   order.sort((a, b) => a.chunk.minTime - b.chunk.minTime || a.chunk.maxTime - b.chunk.maxTime || a.rank - b.rank)
   const out: ChunkData[] = []

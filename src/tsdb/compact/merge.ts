@@ -24,6 +24,7 @@ const seriesPerStep = 64
  * If no sample is left, no block is written, the old ones are marked as deletable, and null is returned.
  * After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown.
  * A full disk marks nothing. `return()` ends the compaction and removes what was written.
+ * @param joinedBytesMax see joinChunks.
  * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same name.
  */
 export function* compactBlocks(
@@ -32,6 +33,7 @@ export function* compactBlocks(
   blocks: readonly BlockReader[],
   segmentBytesMax = segmentBytesDefault,
   floats: FloatEncoding = 'xor',
+  joinedBytesMax?: number,
 ): Steps<BlockMeta | null> {
   const sorted = [...blocks].sort((a, b) => a.meta.minTime - b.meta.minTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
   const metas = sorted.map((block) => block.meta)
@@ -46,7 +48,7 @@ export function* compactBlocks(
     let series = 0
     const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
     for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime)) {
-      writer.add(labels, joinChunks(chunks, undefined, false, floats))
+      writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
       if (++series % seriesPerStep === 0) yield
     }
     const meta = yield* writer.finishing(() => description)
@@ -117,8 +119,10 @@ class SeriesCursor {
       { minTime: maxTime, maxTime: Infinity },
     ]
     const without = deleted.length === 0 ? outside : [...outside, ...deleted]
-    return decodeAt(`${block.path}/chunks`, 0, () =>
-      block.chunksOf(ref, minTime, maxTime - 1).flatMap((chunk) => withoutDeleted(chunk, without)),
-    )
+    return decodeAt(`${block.path}/chunks`, 0, () => {
+      const chunks = block.chunksOf(ref, minTime, maxTime - 1)
+      const isWhole = deleted.length === 0 && chunks.every((chunk) => chunk.minTime >= minTime && chunk.maxTime < maxTime)
+      return isWhole ? chunks : chunks.flatMap((chunk) => withoutDeleted(chunk, without))
+    })
   }
 }
