@@ -29,6 +29,8 @@ export type QueryRequest = Readonly<{
   /** Estimated cost, which the response shows next to the actual cost. */
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
+  /** See `PlanOptions`. */
+  plainLeaves?: boolean
   promql: PromqlFeatures
   /** Time that the query has waited in the queue, for the statistics. */
   queuedMs: number

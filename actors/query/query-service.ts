@@ -54,6 +54,8 @@ export type QueryServiceOptions = Readonly<{
   lookbackMs: number
   /** `global.evaluation_interval`: the default step of subqueries. */
   evaluationIntervalMs: () => number
+  /** Whether a node of the hive runs a release whose leaves have no operations. */
+  hasOlderNodes?: () => boolean
   /** The limits of the configuration; null if the feature query-cost is off. */
   costLimits: () => CostLimits | null
 }>
@@ -249,6 +251,7 @@ export class QueryService {
       samplesReadMax: limits?.samplesReadMax ?? 0,
       estimate: null,
       defaultSubqueryStepMs: options.evaluationIntervalMs(),
+      plainLeaves: options.hasOlderNodes?.() === true,
       promql: input.useStartTimestamps === null ? options.promql : { ...options.promql, useStartTimestamps: input.useStartTimestamps },
       queuedMs: 0,
     }

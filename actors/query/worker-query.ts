@@ -308,6 +308,7 @@ function planOf(request: QueryRequest): Plan {
     stepMs: request.stepMs,
     lookbackMs: request.lookbackMs,
     defaultSubqueryStepMs: request.defaultSubqueryStepMs,
+    plainLeaves: request.plainLeaves === true,
     features: promql,
   })
 }

@@ -17,8 +17,8 @@ export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
 
-/** Formats of the log's records that some releases cannot apply. */
-export const recordFormats = { replicaTags: 2, newest: 2 } as const
+/** Formats of the log's records, and of requests, that some releases cannot apply. */
+export const recordFormats = { replicaTags: 2, leafOperations: 2, newest: 2 } as const
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'

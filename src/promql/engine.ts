@@ -3,9 +3,10 @@
 //   text ─parse─▶ syntax tree ─plan─▶ plan ──leaves──▶ runLeaf next to the data, one per shard ──results──▶ Evaluation ─▶ QueryResult
 //
 // A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have theirs.
-// A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a range function, and
-// aggregations that can be divided (sum, avg, min, max, count, group, topk, bottomk). Leaves and their results are plain data in typed
-// columns, so they can be sent to other threads. `packLeafResult` makes sure that label strings are not copied for each series.
+// A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a range function, operators with
+// scalars, functions of single series, and aggregations that can be divided (sum, avg, min, max, count, group, topk, bottomk).
+// Leaves and their results are plain data in typed columns, so they can be sent to other threads.
+// `packLeafResult` makes sure that label strings are not copied for each series.
 //
 // A vector has n series × K steps in one Float64Array, and a byte for each cell that says whether it has a sample.
 // Native histograms are stored beside it, only where there are any.

@@ -4,7 +4,7 @@
 import { multiply } from '../model/histogram-arithmetic.ts'
 import { compareLabels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
-import { nativeVariance } from './functions/quantile.ts'
+import { histogramFunctions } from './functions/quantile.ts'
 import { aggregateVector, finishPart, isAccumulated } from './aggregate-result.ts'
 import type { AccumulatedOp } from './aggregation.ts'
 import { Annotations } from './annotations.ts'
@@ -31,10 +31,11 @@ import { RangeRunner } from './functions/range.ts'
 import { traitsOf } from './functions/signatures.ts'
 import type { Leaf, LeafResult, RawSeries } from './leaf/leaf.ts'
 import { addTo, groupOrder, mergeLeafResults } from './leaf/merge.ts'
-import { scalarVectorOperation, setOperation, vectorOperation, type BinaryContext } from './matching.ts'
+import { setOperation, vectorOperation, type BinaryContext } from './matching.ts'
 import { maxOf, minOf, scalarOperation } from './operators.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
+import { scalarVectorOperation } from './scalar-operation.ts'
 import { finished, type Steps } from './steps.ts'
 import { columnsOfRow, mergeSubqueryRead } from './subquery.ts'
 import { rowSeries, sortedRows, type QueryResult, type QueryValue } from './result.ts'
@@ -532,6 +533,7 @@ export class Evaluation {
     if (first.kind !== 'vector') throw new Error(`BUG: ${func} of a ${first.kind}`)
     const input = first.vector
     if (each !== undefined) return mapFloats(input, context, each)
+    if (histogramFunctions.has(func)) return mapHistograms(input, context, histogramFunctions.get(func)!)
     switch (func) {
       case 'distinct':
       case 'merged':
@@ -565,16 +567,6 @@ export class Evaluation {
         return emptyVector(own.steps)
       case 'info':
         return addInfo(input, this.#vector(args[1]!, stats), matchers, context)
-      case 'histogram_count':
-        return mapHistograms(input, context, (h) => h.count)
-      case 'histogram_sum':
-        return mapHistograms(input, context, (h) => h.sum)
-      case 'histogram_avg':
-        return mapHistograms(input, context, (h) => h.sum / h.count)
-      case 'histogram_stdvar':
-        return mapHistograms(input, context, nativeVariance)
-      case 'histogram_stddev':
-        return mapHistograms(input, context, (h) => Math.sqrt(nativeVariance(h)))
       case 'histogram_quantiles': {
         const quantiles = args.slice(1).map((_, i) => scalarAt(i + 1))
         const quantileSpans = [spans.list[1]!, ...spans.list.slice(3)]

@@ -1,4 +1,4 @@
-// Binary operators between two vectors, and between a vector and a scalar. The series that belong together are found once for all steps;
+// Binary operators between two vectors. The series that belong together are found once for all steps;
 // then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
 import { labelsKey, labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
@@ -513,57 +513,3 @@ class Join {
 }
 
 type Target = { readonly labels: Labels; row: number; readonly matchedBase: number; readonly inserted: Uint8Array | null }
-
-/** An operator between a vector and a scalar with a value for each step. @param swapped the scalar is on the left. */
-export function scalarVectorOperation(vector: Vector, scalar: Float64Array, swapped: boolean, context: BinaryContext): Vector {
-  const { op, returnBool, span, annotations, budget, delayed } = context
-  const { steps } = vector
-  const compares = isComparison(op)
-  const trims = op === '</' || op === '>/'
-  const float = trims ? () => 0 : scalarOperation(op)
-  const dropsNames = changesMetric(op) || returnBool
-  const out = startVector(steps, vector.length, budget)
-  out.namesPending = vector.namesPending || (dropsNames && !delayed)
-  out.distinctWithoutNames = vector.distinctWithoutNames
-  for (let i = 0; i < vector.length; i++) {
-    budget.tick(steps)
-    const from = i * steps
-    const base = nextRow(out, budget)
-    const own = vector.histograms === null ? null : vector.histograms[i]!
-    let histograms: HistogramRow | null = null
-    let any = false
-    for (let k = 0; k < steps; k++) {
-      const kind = vector.presence[from + k]!
-      out.presence[base + k] = absent
-      if (kind === absent) continue
-      const value = vector.values[from + k]!
-      const other = scalar[k]!
-      if (kind === floatSample) {
-        if (trims) {
-          annotations.incompatibleTypes('float', op, 'float', span)
-          continue
-        }
-        const result = swapped ? float(other, value) : float(value, other)
-        if (compares && !returnBool) {
-          if (result === 0) continue
-          out.values[base + k] = value // a comparison returns the value of the vector, on whichever side it is
-        } else out.values[base + k] = result
-        out.presence[base + k] = floatSample
-        any = true
-        continue
-      }
-      const histogram = own![k]!
-      const outcome = swapped
-        ? histogramOperation(op, other, null, value, histogram, span, annotations)
-        : histogramOperation(op, value, histogram, other, null, span, annotations)
-      if (outcome === null) continue
-      histograms ??= []
-      histograms[k] = outcome.histogram
-      out.presence[base + k] = histogramSample
-      out.values[base + k] = 0
-      any = true
-    }
-    if (any) pushRow(out, vector.labels[i]!, histograms, dropsName(vector, i) || (dropsNames && delayed))
-  }
-  return out
-}

@@ -119,11 +119,11 @@ export function goMin(a: number, b: number): number {
   return a === -Infinity || b === -Infinity ? -Infinity : Math.min(a, b)
 }
 
+export const clamped = (value: number, min: number, max: number): number => goMax(min, goMin(max, value))
+
 /** clamp: no result at steps at which the maximum is below the minimum. */
 export function clamp(input: Vector, min: Float64Array | null, max: Float64Array | null, context: FunctionContext): Vector {
-  const out = mapFloats(input, context, (value, k) =>
-    goMax(min === null ? -Infinity : min[k]!, goMin(max === null ? Infinity : max[k]!, value)),
-  )
+  const out = mapFloats(input, context, (value, k) => clamped(value, min?.[k] ?? -Infinity, max?.[k] ?? Infinity))
   if (min === null || max === null) return out
   const { steps } = out
   let any = false
@@ -153,10 +153,12 @@ function compactRows(input: Vector, budget: Budget): Vector {
 }
 
 export function round(input: Vector, toNearest: Float64Array | null, context: FunctionContext): Vector {
-  return mapFloats(input, context, (value, k) => {
-    const inverse = 1 / (toNearest === null ? 1 : toNearest[k]!)
-    return Math.floor(value * inverse + 0.5) / inverse
-  })
+  return mapFloats(input, context, (value, k) => rounded(value, toNearest?.[k] ?? 1))
+}
+
+export function rounded(value: number, toNearest: number): number {
+  const inverse = 1 / toNearest
+  return Math.floor(value * inverse + 0.5) / inverse
 }
 
 /** scalar(): the float of a step, or NaN if there is not exactly one. */

@@ -276,3 +276,12 @@ export function nativeVariance(histogram: Histogram): number {
   }
   return (variance.sum + variance.rest) / histogram.count
 }
+
+/** The functions that map a native histogram to a float. */
+export const histogramFunctions: ReadonlyMap<string, (histogram: Histogram) => number> = new Map([
+  ['histogram_count', (h: Histogram) => h.count],
+  ['histogram_sum', (h) => h.sum],
+  ['histogram_avg', (h) => h.sum / h.count],
+  ['histogram_stdvar', nativeVariance],
+  ['histogram_stddev', (h) => Math.sqrt(nativeVariance(h))],
+])

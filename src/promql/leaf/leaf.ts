@@ -1,6 +1,7 @@
 // Leaves of a plan: the work that is done next to the data. A leaf and its result are plain data, and may be sent to other threads.
 //
 //   selector → lookback | range function | raw samples      per series, decoded once
+//            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
 import type { SampleColumns } from '../../model/samples.ts'
 import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
@@ -39,6 +40,7 @@ import { labelSetBytes } from '../../base/query-memory/estimate.ts'
 import { histogramRowBytes, rawSeriesBytes } from '../memory.ts'
 import { estimateSteps, type LeafEstimate } from './estimate.ts'
 import type { LeafResult, LeafStats, RawSeries } from './leaf-result.ts'
+import { removesName, rowChangeOf, type RowChange, type RowOperation } from './row-operations.ts'
 
 export type { LeafResult, LeafStats, RawSeries }
 
@@ -63,6 +65,8 @@ export type Leaf = Readonly<{
   fixedMs: number | null
   lookbackMs: number
   work: Readonly<{ kind: 'lookback'; mode: LookbackMode }> | Readonly<{ kind: 'range'; call: RangeCall }> | RawWork
+  /** What is done with each series after `work`. */
+  operations?: readonly RowOperation[]
   /** What the result contains: the series, and aggregations of them. */
   wantsVector: boolean
   aggregates: readonly LeafAggregate[]
@@ -181,6 +185,7 @@ class LeafRows {
   readonly #accumulators: (Accumulator | null)[]
   readonly #keepsRows: boolean
   readonly #runner: RangeRunner | null
+  readonly #changes: readonly RowChange[]
   readonly #dropsName: boolean
   readonly #at: Int32Array
   readonly #first: number
@@ -188,7 +193,7 @@ class LeafRows {
   readonly #series: number
   #typed = false
   constructor(leaf: Leaf, series: number, expectedRows: number | null, annotations: Annotations, stats: LeafStats, budget: Budget) {
-    const { grid, work, aggregates, features } = leaf
+    const { grid, work, aggregates, features, operations = [] } = leaf
     this.#leaf = leaf
     this.#annotations = annotations
     this.#stats = stats
@@ -197,10 +202,12 @@ class LeafRows {
     this.#first = firstMs
     this.#step = stepMs
     this.#at = new Int32Array(grid.steps)
+    this.#changes = operations.map((operation) => rowChangeOf(operation, annotations))
     this.#dropsName =
-      work.kind === 'range'
+      operations.some(removesName) ||
+      (work.kind === 'range'
         ? traitsOf(work.call.func).keepsName !== true
-        : work.kind === 'lookback' && (work.mode === 'time' || work.mode === 'startTime')
+        : work.kind === 'lookback' && (work.mode === 'time' || work.mode === 'startTime'))
     this.#keepsRows = keepsRows(leaf)
     this.#series = series
     const rows = this.#keepsRows ? Math.min(series, expectedRows ?? Math.max(16, Math.floor(cellsAtFirst / grid.steps))) : 1
@@ -238,15 +245,20 @@ class LeafRows {
     if (this.#runner !== null) row = this.#runner.run(columns, labels, vector.values, vector.presence, base)
     else row = this.#lookback(columns, labels, base)
     if (!rowHasSamples(vector.presence, base, steps)) return
-    if (this.#dropsName && this.#leaf.sameName && !this.#typed) this.#typed = hasTypeOrUnit(labels)
-    const delayed = this.#leaf.features.delayedNameRemoval
-    for (const accumulator of this.#accumulators)
-      if (accumulator !== null) accumulator.add(labels, this.#dropsName && delayed, vector.values, vector.presence, base, row, createdUs)
     // Also counted if the row is not kept: --query.max-samples limits the samples that a query works through, as in Prometheus
     let points = 0
     for (let i = base; i < base + steps; i++) if (vector.presence[i] === floatSample) points++
     if (row !== null) for (const histogram of row) if (histogram !== undefined) points += histogramSize(histogram)
     this.#budget.take(points)
+    if (this.#changes.length > 0) {
+      for (const change of this.#changes) row = change(vector, base, row)
+      this.#budget.tick(steps * this.#changes.length)
+      if (!rowHasSamples(vector.presence, base, steps)) return
+    }
+    if (this.#dropsName && this.#leaf.sameName && !this.#typed) this.#typed = hasTypeOrUnit(labels)
+    const delayed = this.#leaf.features.delayedNameRemoval
+    for (const accumulator of this.#accumulators)
+      if (accumulator !== null) accumulator.add(labels, this.#dropsName && delayed, vector.values, vector.presence, base, row, createdUs)
     if (!this.#keepsRows) {
       vector.presence.fill(0, base, base + steps)
       return

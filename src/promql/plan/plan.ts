@@ -2,8 +2,8 @@
 // which it is evaluated. Parts that do not depend on the step are evaluated once, equal parts are shared, and the work that can be done
 // next to the data is separated into leaves.
 //
-//   sum by (job) (rate(x[5m])) / 2      →  binary ( leaf 0 part 0 , number 2 )
-//                                          leaf 0 = selector x, range call rate, aggregates [sum by (job)]
+//   sum by (job) (rate(x[5m]) * 8) / 2  →  binary ( leaf 0 part 0 , number 2 )
+//                                          leaf 0 = selector x, range call rate, operations [* 8], aggregates [sum by (job)]
 //
 // Source of the rules: prometheus promql/engine.go PreprocessExpr, promql/durations.go.
 import { appendAll } from '../../base/append-all.ts'
@@ -33,8 +33,10 @@ import type { RangeCall } from '../functions/range.ts'
 import { traitsOf } from '../functions/signatures.ts'
 import type { Grid, Leaf, LeafAggregate, LookbackMode } from '../leaf/leaf.ts'
 import { stableFeatures } from '../parse/parse.ts'
+import { leafKey, nonFinite } from './keys.ts'
 import { childrenOf, type Node, type NodeBody, type Plan, type PlannedLeaf, type Spans } from './node.ts'
 import { sharedReference, type TimesOfQuery } from '../info-reference.ts'
+import { hasOneName, perSeries, type PerSeries } from './per-series.ts'
 import { InvarianceFinder, withoutParens } from './time.ts'
 
 export type PlanOptions = Readonly<{
@@ -45,6 +47,8 @@ export type PlanOptions = Readonly<{
   lookbackMs: number
   /** Step of subqueries that do not state one. May depend on the range. */
   defaultSubqueryStepMs: number | ((rangeMs: number) => number)
+  /** Leaves get no `operations`, because a node of an older release would ignore them. */
+  plainLeaves?: boolean
   /** Default: none. */
   features?: Partial<PromqlFeatures>
 }>
@@ -152,6 +156,8 @@ class PlanBuilder {
       const { invariant, wrap } = this.#invariance.of(expr)
       if (invariant && wrap) return this.#constant(expr, grid)
     }
+    const found = this.#options.plainLeaves === true ? null : perSeries(expr, grid)
+    if (found !== null && found.operations.length > 0) return this.#pushedDown(found, grid)
     switch (expr.kind) {
       case 'number':
         return this.#number(expr.value, grid)
@@ -175,6 +181,25 @@ class PlanBuilder {
       case 'binary':
         return this.#binary(expr, grid)
     }
+  }
+
+  #pushedDown({ base, operations }: PerSeries, grid: Grid): Node {
+    const before = this.#statsSuffice
+    for (const operation of operations.toReversed()) {
+      if (operation.kind === 'function') this.#enterCall(operation.func)
+      else if (operation.kind === 'operator' && !histogramsPass.has(operation.op)) this.#statsSuffice = false
+    }
+    const node =
+      base.kind === 'call'
+        ? this.#call(base, grid, operations)
+        : this.#checked(this.#lookback(base, grid, base.smoothed ? 'smoothed' : 'value', operations), 'merged')
+    this.#statsSuffice = before
+    return node
+  }
+
+  #enterCall(func: string): void {
+    const { histograms } = traitsOf(func)
+    if (histograms !== 'pass') this.#statsSuffice = histograms === 'stats'
   }
 
   #constant(expr: Expr, grid: Grid): Node {
@@ -204,7 +229,7 @@ class PlanBuilder {
 
   // ── selectors ──
 
-  #lookback(expr: VectorSelector, grid: Grid, mode: LookbackMode): Node {
+  #lookback(expr: VectorSelector, grid: Grid, mode: LookbackMode, operations: Operations = []): Node {
     const { lookbackMs } = this.#options
     const selectorTimes = this.#selectorTimesOf(expr, grid)
     return this.#leafNode('vector', [], {
@@ -212,6 +237,7 @@ class PlanBuilder {
       startMs: selectorTimes.firstMs - lookbackMs + 1,
       endMs: selectorTimes.lastMs + (mode === 'smoothed' ? lookbackMs : 0),
       work: { kind: 'lookback', mode },
+      operations,
     })
   }
 
@@ -239,7 +265,7 @@ class PlanBuilder {
       aggregates: [],
       statsOnly: this.#statsSuffice && this.#subqueries === 0,
       features: this.#features,
-      sameName: expr.matchers.some((m) => m.name === metricNameLabel && m.kind === '=' && m.value !== ''),
+      sameName: hasOneName(expr),
       selectors: 1,
       sampledMax: 0,
       span: expr.span,
@@ -279,14 +305,14 @@ class PlanBuilder {
     } else {
       const planned = this.#leaves[index]!
       const selectors = planned.leaf.selectors + leaf.selectors
-      planned.leaf = { ...planned.leaf, span: leaf.span, work: leaf.work, selectors } // the last position in the query counts
+      planned.leaf = { ...planned.leaf, span: leaf.span, work: leaf.work, operations: leaf.operations ?? [], selectors } // the last position in the query counts
     }
     return this.#node(leaf.grid, type, { kind: 'leaf', leaf: index, part: -1 }, `${index} -1`)
   }
 
   // ── calls ──
 
-  #call(expr: Call, grid: Grid): Node {
+  #call(expr: Call, grid: Grid, operations: Operations = []): Node {
     const { func } = expr
     const traits = traitsOf(func)
     const args = expr.args.map(withoutParens)
@@ -299,8 +325,8 @@ class PlanBuilder {
     }
     const rangeAt = args.findIndex((arg) => arg.kind === 'matrix' || arg.kind === 'subquery')
     const before = this.#statsSuffice
-    if (traits.histograms !== 'pass') this.#statsSuffice = traits.histograms === 'stats'
-    const node = rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid)
+    this.#enterCall(func)
+    const node = rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
     this.#statsSuffice = before
     return node
   }
@@ -348,7 +374,7 @@ class PlanBuilder {
     )
   }
 
-  #rangeCall(expr: Call, args: readonly Expr[], rangeAt: number, grid: Grid): Node {
+  #rangeCall(expr: Call, args: readonly Expr[], rangeAt: number, grid: Grid, operations: Operations): Node {
     const { func } = expr
     const range = args[rangeAt] as MatrixSelector | Subquery
     const others = args.filter((_, i) => i !== rangeAt)
@@ -361,7 +387,8 @@ class PlanBuilder {
       span: range.span,
       paramSpan: (others[0] ?? range).span,
     }
-    const node = range.kind === 'matrix' ? this.#selectorCall(call, range, params, grid) : this.#subqueryCall(call, range, params, grid)
+    const node =
+      range.kind === 'matrix' ? this.#selectorCall(call, range, params, grid, operations) : this.#subqueryCall(call, range, params, grid)
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
     const matchers = range.kind === 'matrix' ? range.selector.matchers : []
     return this.#node(
@@ -372,7 +399,13 @@ class PlanBuilder {
     )
   }
 
-  #selectorCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: MatrixSelector, params: readonly Node[], grid: Grid): Node {
+  #selectorCall(
+    call: Omit<RangeCall, 'rangeMs' | 'params'>,
+    range: MatrixSelector,
+    params: readonly Node[],
+    grid: Grid,
+    operations: Operations,
+  ): Node {
     const rangeMs = this.#durationMs(range.range, false)
     const { selector } = range
     const selectorTimes = this.#selectorTimesOf(selector, grid)
@@ -382,6 +415,7 @@ class PlanBuilder {
       startMs: selectorTimes.firstMs - rangeMs - back + 1,
       endMs: selectorTimes.lastMs + (selector.smoothed ? back : 0),
       work: { kind: 'range', call: { ...call, rangeMs, params: [] } },
+      operations,
     })
   }
 
@@ -549,23 +583,5 @@ class PlanBuilder {
   }
 }
 
+type Operations = PerSeries['operations']
 type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>
-
-/** Equal for leaves that do the same work, wherever they are in the query. */
-function leafKey({ matchers, grid, startMs, endMs, shiftMs, fixedMs, lookbackMs, statsOnly, work }: Leaf, params: readonly Node[]): string {
-  let key = `${grid.startMs} ${grid.stepMs} ${grid.steps} ${startMs} ${endMs} ${shiftMs} ${fixedMs} ${lookbackMs} ${statsOnly} ${work.kind}`
-  if (work.kind === 'lookback') key += ` ${work.mode}`
-  else {
-    const { rangeMs, anchored, smoothed } = work.kind === 'range' ? work.call : work
-    key += ` ${rangeMs} ${anchored} ${smoothed}`
-    if (work.kind === 'range') key += ` ${work.call.func} ${work.call.lookbackMs}`
-  }
-  for (const param of params) key += ` ${param.id}`
-  for (const { name, kind, value } of matchers) key += ` ${name.length} ${name}${kind}${value.length} ${value}`
-  return key
-}
-
-/** Fill values and numbers may be NaN or infinite, which JSON cannot express. */
-function nonFinite(_name: string, value: unknown): unknown {
-  return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
-}

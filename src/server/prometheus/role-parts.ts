@@ -1,4 +1,5 @@
 // Creates the parts that roles.ts runs, from flags and ports.
+import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import { smallest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -123,6 +124,7 @@ export function createQueries(
     samplesMax: flags['query.max-samples'],
     lookbackMs: flags['query.lookback-delta'],
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
+    hasOlderNodes: () => ports.hive !== null && !allRead(ports.hive.membership.table, recordFormats.leafOperations),
     costLimits: () => (features.has('query-cost') ? loaded().config.global.queryLimits : null),
   })
 }

@@ -1,0 +1,31 @@
+// Keys by which the planner finds equal parts of a query.
+import type { Leaf } from '../leaf/leaf.ts'
+import type { RowOperation } from '../leaf/row-operations.ts'
+import type { Node } from './node.ts'
+
+/** Equal for leaves that do the same work, wherever they are in the query. */
+export function leafKey(leaf: Leaf, params: readonly Node[]): string {
+  const { matchers, grid, startMs, endMs, shiftMs, fixedMs, lookbackMs, statsOnly, work, operations = [] } = leaf
+  let key = `${grid.startMs} ${grid.stepMs} ${grid.steps} ${startMs} ${endMs} ${shiftMs} ${fixedMs} ${lookbackMs} ${statsOnly} ${work.kind}`
+  if (work.kind === 'lookback') key += ` ${work.mode}`
+  else {
+    const { rangeMs, anchored, smoothed } = work.kind === 'range' ? work.call : work
+    key += ` ${rangeMs} ${anchored} ${smoothed}`
+    if (work.kind === 'range') key += ` ${work.call.func} ${work.call.lookbackMs}`
+  }
+  for (const param of params) key += ` ${param.id}`
+  for (const { name, kind, value } of matchers) key += ` ${name.length} ${name}${kind}${value.length} ${value}`
+  return operations.length === 0 ? key : key + operationsKey(operations)
+}
+
+/** Fill values and numbers may be NaN or infinite, which JSON cannot express. */
+export function nonFinite(_name: string, value: unknown): unknown {
+  return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
+}
+
+function operationsKey(operations: readonly RowOperation[]): string {
+  const bits = (values: Float64Array): string => Buffer.from(values.buffer).toString('latin1')
+  return JSON.stringify(operations, (name, value: unknown) =>
+    name === 'span' ? undefined : value instanceof Float64Array ? bits(value) : value,
+  )
+}
