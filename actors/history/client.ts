@@ -5,8 +5,9 @@ import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { HistoryStatus } from '../../src/history/history.ts'
 import type { Clock } from '../../src/ports/clock.ts'
+import { failureOf, PendingCalls } from './pending-calls.ts'
 import type { Compute, RunningWorker, WorkerEntry } from '../../src/ports/compute.ts'
-import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, ToHistory } from './protocol.ts'
+import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, LocalStorage, ToHistory } from './protocol.ts'
 
 export type HistoryClientDependencies = Readonly<{
   compute: Compute
@@ -20,10 +21,11 @@ const restartMs = 5_000
 
 export class HistoryClient {
   readonly #deps: HistoryClientDependencies
-  readonly #calls = new Map<number, PromiseWithResolvers<unknown>>()
+  readonly #calls = new PendingCalls()
+  /** By the id of a running call. */
+  readonly #storages = new Map<number, LocalStorage>()
   #setup: HistorySetup
   #thread: Promise<RunningWorker>
-  #ids = 0
   #closed = false
   /** The result of the last listing; null before the first one. */
   status: HistoryStatus | null = null
@@ -34,21 +36,26 @@ export class HistoryClient {
     this.#thread = this.#start()
   }
 
-  async call<Name extends HistoryCall>(name: Name, body: HistoryCalls[Name][0], signal?: Cancellation): Promise<HistoryCalls[Name][1]> {
+  /** @param storage serves the requests that the thread makes for this call. */
+  async call<Name extends HistoryCall>(
+    name: Name,
+    body: HistoryCalls[Name][0],
+    signal?: Cancellation,
+    storage?: LocalStorage,
+  ): Promise<HistoryCalls[Name][1]> {
     const thread = await this.#thread
-    const id = this.#ids++
-    const response = Promise.withResolvers<unknown>()
-    this.#calls.set(id, response)
+    const { id, response } = this.#calls.open()
+    if (storage !== undefined) this.#storages.set(id, storage)
     const post = (message: ToHistory): void => thread.send(message)
     const cancel = (): void => post({ kind: 'cancel', id })
     post({ kind: 'call', id, name, body })
     if (signal?.aborted === true) cancel()
     else signal?.addEventListener('abort', cancel, { once: true })
     try {
-      return (await response.promise) as HistoryCalls[Name][1]
+      return (await response) as HistoryCalls[Name][1]
     } finally {
       signal?.removeEventListener('abort', cancel)
-      this.#calls.delete(id)
+      this.#storages.delete(id)
     }
   }
 
@@ -69,7 +76,7 @@ export class HistoryClient {
     const { compute, entry } = this.#deps
     const starting = compute.start(entry, this.#setup, (why) => this.#ended(why))
     starting.then(
-      (thread) => thread.onMessage((message) => this.#take(message as FromHistory)),
+      (thread) => thread.onMessage((message) => this.#take(message as FromHistory, thread)),
       () => {}, // the caller gets the error
     )
     return starting
@@ -78,19 +85,30 @@ export class HistoryClient {
   #ended(why: string): void {
     const { logger, clock } = this.#deps
     const thrown = new PromhiveError('UNAVAILABLE', `the thread that reads the bucket has ended: ${why}`)
-    for (const { reject } of this.#calls.values()) reject(thrown)
+    this.#calls.rejectAll(thrown)
     if (this.#closed) return
     logger.error({ err: messageOf(thrown) }, 'The history is started again')
     this.#thread = clock.sleep(restartMs).then(() => (this.#closed ? Promise.reject(thrown) : this.#start()))
     this.#thread.then(() => this.call('list', null)).catch(() => {})
   }
 
-  #take(message: FromHistory): void {
+  async #serve({ id, call, name, body }: FromHistory & { kind: 'local' }): Promise<ToHistory> {
+    try {
+      const storage = this.#storages.get(call)
+      if (storage === undefined) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
+      return { kind: 'answer', id, body: await storage[name](body as never) }
+    } catch (thrown) {
+      return failureOf(id, thrown)
+    }
+  }
+
+  #take(message: FromHistory, thread: RunningWorker): void {
     switch (message.kind) {
       case 'answer':
-        return this.#calls.get(message.id)?.resolve(message.body)
       case 'failure':
-        return this.#calls.get(message.id)?.reject(new PromhiveError(message.code, message.message, { ...message.detail }))
+        return this.#calls.settle(message)
+      case 'local':
+        return void this.#serve(message).then((reply) => thread.send(reply))
       case 'status':
         this.status = message.status
         return

@@ -1,9 +1,18 @@
 // The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the bucket.
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { ErrorCode } from '../../src/base/errors.ts'
+import type { PoolSetup } from '../../src/base/query-memory/pool.ts'
 import type { HistoryOptions, HistoryStatus } from '../../src/history/history.ts'
 import type { HiveWindow } from '../../src/history/window.ts'
-import type { HistoryResponse, HistoryIdentity, HistoryRequest, LabelResponse, LabelRequest } from '../../src/history/reader.ts'
+import type { TimeRange } from '../../src/history/cover.ts'
+import type { LabelRequest, LabelResponse, MissingPart, ReadScope } from '../../src/history/reading.ts'
+import type { HistoryIdentity } from '../../src/history/sources.ts'
+import type { Matcher } from '../../src/model/matcher.ts'
+import type { PackedLabels } from '../../src/model/packed-labels.ts'
+import type { Leaf } from '../../src/promql/engine.ts'
+import type { LeafOverlay, LeavesRequest } from '../query/query-protocol.ts'
+import type { RangeRequest, SeriesColumns } from '../storage-shard/shared/operations.ts'
+import type { Resolution } from './leaf-selector.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
@@ -11,14 +20,45 @@ export type HistorySetup = Readonly<{
   config: string
   configFile: string
   userAgent: string
+  /** The memory of all queries. */
+  queryPool: PoolSetup
 }>
+
+export type HistoryLeaf = Readonly<{
+  leaf: Leaf
+  /** Whether the storage has not run the leaf, because all its steps need the bucket. */
+  isSkippedLocally: boolean
+  /** 1 for each step at which the storage may lack samples that a partner has; null if this was not checked. */
+  incomplete: Uint8Array | null
+}>
+export type HistoryLeavesRequest = ReadScope &
+  Readonly<{
+    leaves: readonly HistoryLeaf[]
+    resolution: Resolution
+    limits: LeavesRequest['request']
+    /** The query's slot in the pool of memory. */
+    reservation: number
+  }>
+/** `tooCoarse`: times that are left out, because they exist only in a coarser resolution than the client allows. */
+export type LeafResponse = LeafOverlay & Readonly<{ missing: readonly MissingPart[]; tooCoarse: readonly TimeRange[] }>
+
+/** Selects the series that match any of the lists of matchers. */
+export type SeriesRequest = TimeRange & Readonly<{ matchers: readonly (readonly Matcher[])[] }>
+export type SeriesResponse = Readonly<{ series: PackedLabels; missing: readonly MissingPart[] }>
+
+/** What the history thread requests from the main thread while it runs leaves. A series may be in a response more than once. */
+export interface LocalStorage {
+  series(request: SeriesRequest): Promise<readonly PackedLabels[]>
+  samples(request: RangeRequest): Promise<readonly SeriesColumns[]>
+}
 
 /** For each call, the types of its argument and its result. */
 export type HistoryCalls = Readonly<{
   /** Lists the bucket. Fails if the bucket can't be used. */
   list: [null, null]
-  read: [HistoryRequest, HistoryResponse]
-  labelTexts: [LabelRequest, LabelResponse]
+  leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
+  series: [ReadScope & SeriesRequest, SeriesResponse]
+  labelTexts: [ReadScope & LabelRequest, LabelResponse]
   identify: [HistoryIdentity, null]
   /** Uploads the blocks that are queued for upload. */
   upload: [null, null]
@@ -34,11 +74,18 @@ export type HistoryCalls = Readonly<{
 }>
 export type HistoryCall = keyof HistoryCalls
 
-export type ToHistory = Readonly<{ kind: 'call'; id: number; name: HistoryCall; body: unknown }> | Readonly<{ kind: 'cancel'; id: number }>
-
-export type FromHistory =
+export type Reply =
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>
   | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
+
+/** A reply is that to a `local` request. */
+export type ToHistory =
+  Readonly<{ kind: 'call'; id: number; name: HistoryCall; body: unknown }> | Readonly<{ kind: 'cancel'; id: number }> | Reply
+
+export type FromHistory =
+  | Reply
+  /** A request to the storage, on behalf of the call with the id `call`. */
+  | Readonly<{ kind: 'local'; id: number; call: number; name: keyof LocalStorage; body: unknown }>
   /** Sent after each listing, so that queries need not request the status. */
   | Readonly<{ kind: 'status'; status: HistoryStatus }>
   | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>

@@ -1,45 +1,53 @@
-// Adds samples from the bucket to queries. For each leaf (a part of a query that reads samples), it fetches the series that local storage
-// does not cover. If some of them cannot be read, it works out which steps of the result must be omitted.
+// The main thread's part in queries that read the bucket. It decides which leaves (the parts of a query that read samples) need the
+// history thread, serves that thread's requests for local samples, and works out which steps must be omitted if samples cannot be read.
 //
-//   leaves that begin before the local samples, or for which other servers have blocks
-//     ─▶ history thread ─▶ series and missing parts ─▶ steps to omit
-import type { Cancellation } from '../../src/base/cancel.ts'
+//   leaves ─▶ storage ─▶ results, and steps with gaps ─▶ history thread (leaves.ts) ─▶ results that replace some steps, missing parts
+import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
-import type { Aggregate } from '../../src/history/downsampling/downsampled.ts'
-import type { HistorySeries } from '../../src/history/gathered-series.ts'
-import type { HistorySelector, MissingPart } from '../../src/history/reader.ts'
-import type { LookedAt } from '../../src/history/thinning.ts'
-import type { TimeRange } from '../../src/history/cover.ts'
-import type { Matcher } from '../../src/model/matcher.ts'
+import { reservationOf } from '../../src/base/query-memory/reservation.ts'
+import { overlap, type TimeRange } from '../../src/history/cover.ts'
+import type { MissingPart, ReadScope } from '../../src/history/reading.ts'
+import { kindOf, type SourceExtent, type SourceKind } from '../../src/history/sources.ts'
+import type { Labels } from '../../src/model/labels.ts'
+import { unpackLabels } from '../../src/model/packed-labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import type { Leaf } from '../../src/promql/engine.ts'
+import type { Leaf, PackedLeafResult } from '../../src/promql/engine.ts'
+import { incompleteSteps } from '../../src/promql/leaf/windows.ts'
+import { Lexer } from '../../src/promql/lex/lex.ts'
+import type { BucketOptions, LeafOverlay, QueryRequest } from '../query/query-protocol.ts'
 import type { HistoryClient } from './client.ts'
+import { stepsWithin, type Resolution } from './leaf-selector.ts'
+import type { HistoryCalls, HistoryLeaf, LocalStorage, SeriesRequest } from './protocol.ts'
 
 export type HistoryQueriesDependencies = Readonly<{
-  client: HistoryClient
+  client: Pick<HistoryClient, 'call' | 'status'>
   clock: Clock
   /** The time from which this server's storage has all its samples. */
   localStartMs: () => Promise<number>
-  samplesMax: number
-  /** Whether queries with large steps may use downsampled points. */
+  /** --query.timeout, for requests of series and labels. */
+  timeoutMs: number
+  /** Whether queries with large steps use downsampled points, unless the client chooses a resolution. */
   downsampling: boolean
 }>
-type Query = Readonly<{ query: string; startMs: number; endMs: number; timeoutMs: number }>
+
+/** A stage of a query that may need the bucket. */
+export type HistoryStage = Readonly<{
+  /** What the storage runs in place of the stage's leaves. */
+  localLeaves: readonly Leaf[]
+  /** Throws the errors of a query. @param local the storage's results, for each holder of series. */
+  read(local: readonly (readonly PackedLeafResult[])[], storage: LocalStorage, signal: Cancellation): Promise<FromHistory | null>
+}>
 export type FromHistory = Readonly<{
-  /** The series of each leaf. */
-  series: readonly (readonly HistorySeries[])[]
+  /** For each leaf. */
+  overlays: readonly LeafOverlay[]
   /** Steps in these closed ranges must be omitted, because they need samples that cannot be read. */
   hidden: readonly TimeRange[]
-  /** For each leaf, the time from which samples of local storage are used. */
-  localFromMs: readonly number[]
-  /** Warnings that describe the missing samples. */
+  /** Warnings that describe the missing samples, and other warnings. */
   lacks: readonly string[]
+  warnings: readonly string[]
 }>
-
-/** The maximum wait for the history, because it also delays results with recent samples. */
-const waitMsMax = 30_000
-/** Half of the timeout remains for the rest of the query. */
-const waitFor = (timeoutMs: number): number => Math.min(waitMsMax, timeoutMs / 2)
+type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
 
 /** Nearly all targets are scraped at least this often. */
 const scrapedAgainMs = 60_000
@@ -55,127 +63,145 @@ export class HistoryQueries {
     this.#deps = deps
   }
 
-  /** Returns null if this server's storage has all required samples. Throws QUERY_LIMIT and QUERY_CANCELED. */
-  async read(leaves: readonly Leaf[], query: Query, signal: Cancellation): Promise<FromHistory | null> {
-    const ownUntilMs = await this.#neededUntilMs(leaves)
-    if (ownUntilMs === null) return null
-    const { client, samplesMax, downsampling } = this.#deps
-    const selectors = leaves.map((leaf) => selectorOf(leaf, downsampling))
-    const { series, missing, coarseUntilMs } = await client.call(
-      'read',
-      { selectors, ownUntilMs, samplesMax, timeoutMs: waitFor(query.timeoutMs) },
-      signal,
-    )
-    const hidden = missing.flatMap((parts, i) => parts.map((part) => stepsOn(part, leaves[i]!, query)))
-    return { series, hidden, localFromMs: coarseUntilMs, lacks: lacksOf(missing.flat()) }
+  async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
+    const scope = await this.#scope(query.bucket)
+    const { own = [], partner = [], other = [] } = this.#sources(scope, smallest(leaves.map(({ startMs }) => startMs)))
+    const isSkipped = leaves.map((leaf) => !stepsWithin(leaf, [...own, ...partner], scope.ownUntilMs).includes(0))
+    // Rules do not wait for the bucket while the storage covers their time
+    const fillable = query.form === 'vector' ? [] : partner
+    const localLeaves = leaves.map((leaf, i): Leaf => {
+      if (isSkipped[i]) return { ...leaf, startMs: Infinity }
+      return fillable.some((range) => overlap(range, leaf) !== null) ? { ...leaf, notesCoverage: true } : leaf
+    })
+    const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
+      leaf.startMs < scope.ownUntilMs ||
+      other.some((range) => overlap(range, leaf) !== null) ||
+      (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
+    return {
+      localLeaves,
+      read: async (local, storage, signal) => {
+        const wanted = leaves.map((leaf, i): HistoryLeaf => {
+          // Nodes of earlier releases report no coverage
+          const coverages = local.flatMap((results) => results[i]!.result.coverage ?? [])
+          const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
+          return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
+        })
+        return wanted.some(isNeeded) ? this.#read(wanted, scope, query, storage, signal) : null
+      },
+    }
   }
 
-  /** The label sets of series that match at least one selector. */
-  async labels(matchers: readonly (readonly Matcher[])[], range: TimeRange, signal?: Cancellation): Promise<FromHistory | null> {
-    const ownUntilMs = await this.#neededUntilMs([range])
-    if (ownUntilMs === null) return null
-    const selectors = matchers.map((one) => ({
-      ...range,
-      matchers: one,
-      lookedAt: null,
-      resolutionMaxMs: Infinity,
-      aggregate: 'average' as const,
-    }))
-    const { client, samplesMax } = this.#deps
-    const { series, missing } = await client.call(
-      'read',
-      { selectors, ownUntilMs, samplesMax, timeoutMs: waitMsMax, labelsOnly: true },
-      signal,
-    )
-    return { series, hidden: [], localFromMs: [], lacks: lacksOf(missing.flat()) }
+  /** The label sets of series that match at least one selector; they may repeat. */
+  async series(request: ListRequest, signal?: Cancellation): Promise<Readonly<{ series: readonly Labels[]; lacks: readonly string[] }>> {
+    const found = await this.#list('series', request, {}, signal)
+    return found === null ? { series: [], lacks: [] } : { series: unpackLabels(found.series), lacks: lacksOf(found.missing) }
   }
 
   /** The label names, if `name` is null, or the values of this label. */
   async labelTexts(
     name: string | null,
-    { matchers, startMs, endMs }: TimeRange & Readonly<{ matchers: readonly (readonly Matcher[])[] }>,
+    request: ListRequest,
     signal?: Cancellation,
   ): Promise<Readonly<{ texts: readonly string[]; lacks: readonly string[] }>> {
-    const ownUntilMs = await this.#neededUntilMs([{ startMs, endMs }])
-    if (ownUntilMs === null) return { texts: [], lacks: [] }
-    const { texts, missing } = await this.#deps.client.call(
-      'labelTexts',
-      { name, matchers, startMs, endMs, ownUntilMs, timeoutMs: waitMsMax },
-      signal,
-    )
-    return { texts, lacks: lacksOf(missing) }
+    const found = await this.#list('labelTexts', request, { name }, signal)
+    return { texts: found?.texts ?? [], lacks: lacksOf(found?.missing ?? []) }
   }
 
-  async #neededUntilMs(ranges: readonly TimeRange[]): Promise<number | null> {
-    const startMs = ranges.reduce((start, range) => Math.min(start, range.startMs), Infinity)
-    const localStartMs = await this.#localStartMs()
-    const othersEndMs = this.#deps.client.status?.othersEndMs ?? -Infinity
-    return startMs < Math.max(localStartMs, othersEndMs) ? localStartMs : null
+  async #read(
+    leaves: readonly HistoryLeaf[],
+    scope: ReadScope,
+    query: QueryRequest,
+    storage: LocalStorage,
+    signal: Cancellation,
+  ): Promise<FromHistory> {
+    const { client, downsampling } = this.#deps
+    const { samplesMax, seriesMax, samplesReadMax, timeoutMs, bucket } = query
+    const resolution: Resolution = bucket?.resolution ?? (downsampling ? 'auto' : 'finest')
+    const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
+    const reservation = reservationOf(signal)
+    const request = { ...scope, leaves, resolution, limits, reservation: reservation?.slot ?? 0 }
+    const release = reservation?.retain()
+    const responses = await client.call('leaves', request, signal, storage).finally(release)
+    const tooCoarse = responses.flatMap((response) => response.tooCoarse)
+    return {
+      overlays: responses.map(({ steps, results }) => ({ steps, results })),
+      hidden: responses.flatMap(({ missing }, i) =>
+        missing.flatMap(({ uncovered }) => uncovered).map((range) => stepsOn(range, leaves[i]!.leaf, query)),
+      ),
+      lacks: lacksOf(responses.flatMap(({ missing }) => missing)),
+      warnings: tooCoarse.length === 0 ? [] : [`samples ${timesText(tooCoarse)} are left out: they are coarser than max_source_resolution`],
+    }
   }
 
-  async #localStartMs(): Promise<number> {
+  /** Null if the storage has all series of that time. Throws QUERY_TIMEOUT. */
+  async #list<Name extends 'series' | 'labelTexts'>(
+    name: Name,
+    { matchers, startMs, endMs, bucket }: ListRequest,
+    more: Omit<HistoryCalls[Name][0], keyof (ReadScope & SeriesRequest)>,
+    signal?: Cancellation,
+  ): Promise<HistoryCalls[Name][1] | null> {
+    const { client, clock, timeoutMs } = this.#deps
+    const scope = await this.#scope(bucket)
+    const { other = [] } = this.#sources(scope, startMs)
+    if (startMs >= scope.ownUntilMs && other.length === 0) return null
+    const stop = new Cancel()
+    const cancel = (): void => stop.cancel()
+    const timer = clock.after(timeoutMs, cancel)
+    signal?.addEventListener('abort', cancel, { once: true })
+    try {
+      return await client.call(name, { ...scope, matchers, startMs, endMs, ...more } as HistoryCalls[Name][0], stop)
+    } catch (thrown) {
+      throw stop.aborted && signal?.aborted !== true ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket') : thrown
+    } finally {
+      timer.cancel()
+      signal?.removeEventListener('abort', cancel)
+    }
+  }
+
+  async #scope(options: BucketOptions | undefined): Promise<ReadScope> {
     const nowMs = this.#deps.clock.monotonicMs()
     if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartKeptMs)
       this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs }
-    return this.#localStart.ms
+    return { ownUntilMs: this.#localStart.ms, ...(options?.replicaLabels !== undefined && { replicaLabels: options.replicaLabels }) }
+  }
+
+  /** The servers with blocks from this time on, according to the last listing of the bucket. */
+  #sources({ replicaLabels }: ReadScope, fromMs: number): Partial<Record<SourceKind, SourceExtent[]>> {
+    const { status } = this.#deps.client
+    if (status === null) return {}
+    const identity = { ...status.identity, ...(replicaLabels !== undefined && { replicaLabels }) }
+    return Object.groupBy(
+      status.sources.filter(({ endMs }) => endMs >= fromMs),
+      ({ labels }) => kindOf(labels, identity),
+    )
   }
 }
 
-function selectorOf(leaf: Leaf, downsampling: boolean): HistorySelector {
-  const { matchers, startMs, endMs } = leaf
-  const resolutionMaxMs = downsampling ? resolutionFor(leaf) : 0
-  return { matchers, startMs, endMs, lookedAt: lookedAtBy(leaf), resolutionMaxMs, aggregate: aggregateFor(leaf) }
-}
-
-function lookedAtBy({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedAt | null {
-  const times = fixedMs === null ? { firstMs: grid.startMs - shiftMs, stepMs: grid.stepMs } : { firstMs: fixedMs, stepMs: 0 }
-  const { steps } = grid
-  if (work.kind === 'lookback' && work.mode !== 'smoothed') return { ...times, steps, windowMs: lookbackMs, newestOnly: true }
-  if (work.kind === 'range' && !work.call.anchored && !work.call.smoothed)
-    return { ...times, steps, windowMs: work.call.rangeMs, newestOnly: false }
-  return null
-}
-
-const aggregates: Readonly<Record<string, Aggregate>> = {
-  increase: 'counter',
-  irate: 'counter',
-  max_over_time: 'max',
-  min_over_time: 'min',
-  rate: 'counter',
-}
-/** Functions that need raw samples, which downsampled blocks do not contain. */
-const needingSamples = new Set(['changes', 'resets'])
-
-function aggregateFor({ work }: Leaf): Aggregate {
-  return (work.kind === 'range' ? aggregates[work.call.func] : undefined) ?? 'average'
-}
-
-/**
- * The coarsest usable resolution: a fifth of the step, as in Thanos. For a range function, it is at most half of the range, so that the
- * range contains two points.
- */
-function resolutionFor({ work, grid }: Leaf): number {
-  if (grid.steps < 2 || work.kind === 'raw') return 0
-  if (work.kind === 'lookback') return grid.stepMs / 5
-  return needingSamples.has(work.call.func) ? 0 : Math.min(grid.stepMs / 5, work.call.rangeMs / 2)
-}
-
 /** The time range of the query steps that depend on the given part of a leaf's samples. */
-function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: Query): TimeRange {
+function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: QueryRequest): TimeRange {
   // with @, every step may use the same samples
-  if (query.query.includes('@')) return { startMs: -Infinity, endMs: Infinity }
+  if (hasAtModifier(query.query)) return { startMs: -Infinity, endMs: Infinity }
   // An instant selector needs only the newest sample, and one scrape after the gap every series has a newer one.
   const spareMs = leaf.work.kind === 'lookback' ? Math.max(0, leaf.lookbackMs - scrapedAgainMs) : 0
   return { startMs: startMs + (query.endMs - leaf.endMs), endMs: endMs + (query.startMs - leaf.startMs) - spareMs }
 }
 
+function hasAtModifier(query: string): boolean {
+  const lexer = new Lexer(query)
+  for (;;) {
+    const { kind } = lexer.next()
+    if (kind === '@' || kind === 'end' || kind === 'error') return kind === '@'
+  }
+}
+
 /** One sentence for each reason, with the affected time range. */
 function lacksOf(missing: readonly MissingPart[]): string[] {
-  return Array.from(Map.groupBy(missing, ({ why }) => why), ([why, parts]) => {
-    const from = smallest(parts.map(({ startMs }) => startMs))
-    const to = largest(parts.map(({ endMs }) => endMs))
-    return `partial response: samples from ${timeText(from)} to ${timeText(to)} are missing: ${why}`
-  }) // prettier-ignore
+  const byReason = Map.groupBy(missing, ({ why }) => why)
+  return Array.from(byReason, ([why, parts]) => `partial response: samples ${timesText(parts)} are missing: ${why}`)
+}
+
+function timesText(ranges: readonly TimeRange[]): string {
+  return `from ${timeText(smallest(ranges.map(({ startMs }) => startMs)))} to ${timeText(largest(ranges.map(({ endMs }) => endMs)))}`
 }
 
 function timeText(ms: number): string {

@@ -1,30 +1,46 @@
 // The history thread: runs the calls of client.ts against the bucket. It is a thread of its own, so that bucket requests and decompressing
 // years of samples delay neither scrapes nor queries of recent samples.
 import { Cancel } from '../../src/base/cancel.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { ThreadMemory } from '../../src/base/query-memory/account.ts'
+import { MemoryPool } from '../../src/base/query-memory/pool.ts'
 import { decodeText } from '../../src/base/text-file.ts'
 import { ConfiguredBucket } from '../../src/history/buckets/configured.ts'
 import { History } from '../../src/history/history.ts'
 import type { BucketPorts } from '../../src/history/buckets/requests.ts'
 import type { WorkerPort } from '../../src/ports/compute.ts'
-import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, ToHistory } from './protocol.ts'
+import { columnBuffers } from '../../src/promql/engine.ts'
+import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, LocalStorage, ToHistory } from './protocol.ts'
+import { failureOf, PendingCalls } from './pending-calls.ts'
+import { readLeaves, readSeries } from './reads.ts'
 
 type Handlers = Readonly<{
-  [Name in HistoryCall]: (request: HistoryCalls[Name][0], cancel: Cancel) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
+  [Name in HistoryCall]: (
+    request: HistoryCalls[Name][0],
+    cancel: Cancel,
+    storage: LocalStorage,
+  ) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
 }>
 
-export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<BucketPorts, 'userAgent'>): void {
+export function startHistory(
+  port: WorkerPort,
+  setup: HistorySetup,
+  ports: Omit<BucketPorts, 'userAgent'>,
+  collectGarbage?: () => void,
+): void {
   const post = (message: FromHistory): void => port.send(message)
   const { config, configFile, options, userAgent } = setup
   const readConfig = (): string => (config === '' ? decodeText(ports.disk.read(configFile)) : config)
   const logger = forwardingLogger(post)
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
   const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
+  const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
   const handlers: Handlers = {
     list: async () => (await history.list(), null),
-    read: (request, cancel) => history.read(request, cancel),
-    labelTexts: (request, cancel) => history.labelTexts(request, cancel),
+    leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
+    series: (request, cancel) => history.read(request, cancel, (reading) => readSeries(reading, request)),
+    labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
     identify: (identity) => (history.identify(identity), null),
     upload: async () => (await history.upload(), null),
     ship: async (window) => (await history.ship(window), null),
@@ -35,29 +51,46 @@ export function startHistory(port: WorkerPort, setup: HistorySetup, ports: Omit<
     close: async () => (await history.close(), null),
   }
   const running = new Map<number, Cancel>()
+  const localCalls = new PendingCalls()
+  const storageFor = (call: number): LocalStorage => {
+    const request = <T>(name: keyof LocalStorage, body: unknown): Promise<T> => {
+      const { id, response } = localCalls.open()
+      post({ kind: 'local', id, call, name, body })
+      return response as Promise<T>
+    }
+    return { series: (body) => request('series', body), samples: (body) => request('samples', body) }
+  }
   port.onMessage((received) => {
     const message = received as ToHistory
-    if (message.kind === 'cancel') {
-      running.get(message.id)?.cancel()
-      return
-    }
+    if (message.kind === 'cancel') return running.get(message.id)?.cancel()
+    if (message.kind !== 'call') return localCalls.settle(message)
     const { id, name, body } = message
     const cancel = new Cancel()
     running.set(id, cancel)
-    const handler = handlers[name] as (request: unknown, cancel: Cancel) => unknown
+    const handler = handlers[name] as (request: unknown, cancel: Cancel, storage: LocalStorage) => unknown
     Promise.resolve()
-      .then(() => handler(body, cancel))
+      .then(() => handler(body, cancel, storageFor(id)))
       .then(
-        (response) => post({ kind: 'answer', id, body: response }),
+        (response) => port.send({ kind: 'answer', id, body: response } satisfies FromHistory, name === 'leaves' ? buffersOf(response) : []),
         (thrown: unknown) => {
-          const known = thrown instanceof PromhiveError ? thrown : null
-          if (known === null)
+          if (!(thrown instanceof PromhiveError))
             post({ kind: 'log', level: 'error', fields: { err: (thrown as Error).stack }, message: 'BUG: the history has failed' })
-          post({ kind: 'failure', id, code: known?.code ?? 'INTERNAL', message: messageOf(thrown), detail: {} })
+          post(failureOf(id, thrown))
         },
       )
-      .finally(() => running.delete(id))
+      .finally(() => {
+        // Stops what a failed call may still be fetching
+        cancel.cancel()
+        running.delete(id)
+        // The other calls are regular, so an idle server returns its memory
+        if (name === 'leaves') memory.limitGarbage()
+        else if (running.size === 0) memory.trim()
+      })
   })
+}
+
+function buffersOf(response: unknown): ArrayBuffer[] {
+  return columnBuffers((response as HistoryCalls['leaves'][1]).flatMap(({ results }) => results))
 }
 
 function forwardingLogger(post: (message: FromHistory) => void): Logger {

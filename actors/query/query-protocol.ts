@@ -38,7 +38,11 @@ export type QueryRequest = Readonly<{
   partialResponse?: boolean
   /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
   isStreamed?: boolean
+  bucket?: BucketOptions
 }>
+
+/** A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
+export type BucketOptions = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto' }>
 
 /** What a query has read. `perStep` is set if it was requested and promql-per-step-stats is on. */
 export type SampleCounts = Readonly<{
@@ -76,7 +80,7 @@ export type LeavesRequest = Readonly<{
   leaves: readonly Leaf[]
   request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
   remote?: readonly (readonly RemoteColumns[])[]
-  /** For each leaf, the time from which samples of the storage are used, because `remote` has the earlier ones. */
+  /** Sent by nodes of earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
   localFromMs?: readonly number[]
 }>
 export type RemoteColumns = Readonly<{
@@ -87,8 +91,15 @@ export type RemoteColumns = Readonly<{
   /** For each sample, the number of samples that it stands for; undefined or null: 1. */
   weights?: Float64Array | null
 }>
+/** A leaf's results from the bucket. They replace the storage's results at the steps that are marked with 1, and may add series. */
+export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly PackedLeafResult[] }>
 /** Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read. */
-export type ProvideRequest = Readonly<{ id: number; results: (readonly PackedLeafResult[])[]; hidden?: HiddenSteps }>
+export type ProvideRequest = Readonly<{
+  id: number
+  results: (readonly PackedLeafResult[])[]
+  overlays?: LeafOverlay[]
+  hidden?: HiddenSteps
+}>
 /** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
   | Readonly<{ kind: 'leaves'; id: number; leaves: readonly Leaf[] }>

@@ -15,6 +15,7 @@ import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { Leaf } from '../../src/promql/engine.ts'
 import { columnBuffers } from '../../src/promql/leaf/pack.ts'
 import type { LastSamples, QueryOrigin, QueryVector } from '../../src/rules/querying.ts'
+import { localStorage } from '../history/local-storage.ts'
 import type { HistoryQueries } from '../history/querying.ts'
 import type { RemoteRead } from '../remote-read/reader.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
@@ -26,7 +27,15 @@ import { operations, type SeriesHolders } from '../storage-shard/shared/operatio
 import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
 import { CostMetrics } from './cost-metrics.ts'
 import type { QueryCost } from '../../src/promql/engine.ts'
-import type { CostResponse, LeavesRequest, QueryRequest, QueryResponse, SampleCounts, VectorResponse } from './query-protocol.ts'
+import type {
+  BucketOptions,
+  CostResponse,
+  LeavesRequest,
+  QueryRequest,
+  QueryResponse,
+  SampleCounts,
+  VectorResponse,
+} from './query-protocol.ts'
 import { priorities, type Priority } from '../../src/base/query-memory/pool.ts'
 import type { Reservation, ResponseHold } from '../../src/base/query-memory/reservation.ts'
 import { QuerySlots } from './query-slots.ts'
@@ -86,6 +95,7 @@ export type QueryInput = Readonly<{
   partialResponse?: boolean
   /** Whether the caller can take a streamed response; default: false. */
   isStreamed?: boolean
+  bucket?: BucketOptions
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
 
@@ -254,6 +264,7 @@ export class QueryService {
       plainLeaves: options.hasOlderNodes?.() === true,
       promql: input.useStartTimestamps === null ? options.promql : { ...options.promql, useStartTimestamps: input.useStartTimestamps },
       queuedMs: 0,
+      ...(input.bucket !== undefined && { bucket: input.bucket }),
     }
   }
 
@@ -418,24 +429,29 @@ export class QueryService {
           leaves = { ...leaves, remote: found.series }
         }
         // An estimate skips the bucket: it needs only a few series, but all matching ones would be fetched.
-        const past = request.form === 'cost' ? null : ((await history?.read(stage.leaves, request, signal)) ?? null)
-        if (past !== null) {
-          for (const text of past.lacks) lacks.add(text)
-          const { localFromMs } = past
-          leaves = { ...leaves, localFromMs, remote: stage.leaves.map((_, i) => [...(leaves.remote?.[i] ?? []), ...past.series[i]!]) }
-        }
+        const bucket = request.form === 'cost' ? undefined : await history?.stage(stage.leaves, request)
+        if (bucket !== undefined) leaves = { ...leaves, leaves: bucket.localLeaves }
         const gaps = gapsOf(stage.leaves, request.form === 'vector')
-        const results = await signal.handOver(() => holders.requestAll(operations.runLeaves, leaves, signal, gaps))
+        const { results, past } = await signal.handOver(async () => {
+          const local = await holders.requestAll(operations.runLeaves, leaves, signal, gaps)
+          return {
+            results: local,
+            past: await bucket?.read(local, localStorage(holders, leaves.remote?.flat() ?? [], gaps, signal), signal),
+          }
+        })
+        for (const text of past?.warnings ?? []) warnings.add(text)
+        for (const text of past?.lacks ?? []) lacks.add(text)
+        const overlays = [...(past?.overlays ?? [])]
         if (!gaps.isEmpty) for (const text of gaps.warnings()) lacks.add(text)
         if (lacks.size > 0 && request.partialResponse === false) throw new PromhiveError('UNAVAILABLE', [...lacks].join('; '))
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
         stage = await workers.request(
           coordinator,
           operations.queryProvide,
-          { id, results, hidden: past?.hidden ?? [] },
+          { id, results, overlays, hidden: past?.hidden ?? [] },
           signal,
           null,
-          columnBuffers(results.flat()),
+          columnBuffers([...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]),
         )
       }
       id = null

@@ -27,6 +27,8 @@ import {
   type QueryValue,
   type Steps,
 } from '../../src/promql/engine.ts'
+import { overlaid } from '../../src/promql/leaf/overlay.ts'
+import { notingCoverage } from '../../src/promql/leaf/windows.ts'
 import { parseExpr, printProblem } from '../../src/promql/parse/parse.ts'
 import { queryValueSteps } from '../../src/promql/result-json.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
@@ -34,6 +36,7 @@ import { remotePart } from '../remote-read/series-part.ts'
 import { mergedSource, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
 import type {
   CostResponse,
+  LeafOverlay,
   LeavesRequest,
   ProvideRequest,
   QueryRequest,
@@ -123,7 +126,9 @@ export function queryRequests({
           const elsewhere = remote?.[i] ?? []
           const source =
             elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, setup.shardsTotal, isMeant)], localFromMs?.[i])
-          packed.push(packLeafResult(yield* leafSteps(leaf, source, budget)))
+          const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
+          const result = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
+          packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
           if (budget.takePause()) yield
         }
         return { body: packed.map(({ message }) => message), transfer: packed.flatMap(({ transfer }) => transfer) }
@@ -131,10 +136,10 @@ export function queryRequests({
         view.close()
       }
     },
-    queryProvide({ id, results, hidden = [] }, context) {
+    queryProvide({ id, results, overlays = [], hidden = [] }, context) {
       const query = resume(id, context)
       query.hidden = [...query.hidden, ...hidden]
-      return serve(query, provideSteps(query, results))
+      return serve(query, provideSteps(query, results, overlays))
     },
     queryMore({ id }, context) {
       const query = resume(id, context)
@@ -199,24 +204,30 @@ export function queryRequests({
   }
 }
 
-function* provideSteps(query: Coordinated, results: ProvideRequest['results']): Steps<WorkerResponse<StageResponse>> {
-  yield* mergeSteps(query, results)
+function* provideSteps(
+  query: Coordinated,
+  results: ProvideRequest['results'],
+  overlays: LeafOverlay[],
+): Steps<WorkerResponse<StageResponse>> {
+  yield* mergeSteps(query, results, overlays)
   // The request would keep the results alive until it ends, although they have been merged
-  results.length = 0
+  results.length = overlays.length = 0
   query.evaluation.settleMemory()
   query.stage++
   return yield* nextSteps(query)
 }
 
-function* mergeSteps(query: Coordinated, results: ProvideRequest['results']): Steps<void> {
+function* mergeSteps(query: Coordinated, results: ProvideRequest['results'], overlays: LeafOverlay[]): Steps<void> {
   const { request, planned, evaluation, budget } = query
-  for (const packed of results.flat()) budget.reserve(unpackedBytes(packed))
+  for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
   const isEstimate = request.form === 'cost'
   const leaves = isEstimate ? planned.leaves.keys() : planned.stages[query.stage]!
   for (const [i, leaf] of Array.from(leaves).entries()) {
     budget.poll()
     if (budget.takePause()) yield
-    const ofLeaf = results.map((of) => unpackLeafResult(of[i]!))
+    const local = results.map((of) => unpackLeafResult(of[i]!))
+    const overlay = overlays[i]
+    const ofLeaf = overlay === undefined ? local : overlaid(local, overlay.steps, overlay.results.map(unpackLeafResult))
     if (isEstimate) evaluation.count(leaf, ofLeaf)
     else evaluation.provide(leaf, ofLeaf)
   }

@@ -6,7 +6,7 @@ import { messageOf } from '../base/errors.ts'
 import { utf8Text } from '../base/bytes.ts'
 import type { Clock } from '../ports/clock.ts'
 import { isUlid } from '../tsdb/block/ulid.ts'
-import { readDescription, type HistoryBlock } from './blocks/description.ts'
+import { readDescription, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
 import { withoutDuplicates } from './duplicates.ts'
@@ -38,11 +38,13 @@ export type Catalog = Readonly<{
   partial: readonly string[]
   /** Partial blocks whose removal was interrupted: they are marked for deletion, and the description is removed first. */
   halfRemoved: readonly string[]
+  /** Blocks with missing or truncated files, unless they are marked for deletion. Queries report their time ranges. */
+  damaged: readonly DamagedBlock[]
   /** Why other blocks cannot be used, in sentences. */
   problems: readonly string[]
 }>
 
-export const emptyCatalog: Catalog = { entries: [], blocks: [], partial: [], halfRemoved: [], problems: [] }
+export const emptyCatalog: Catalog = { entries: [], blocks: [], partial: [], halfRemoved: [], damaged: [], problems: [] }
 
 export class CatalogReader {
   readonly #bucket: Bucket
@@ -77,16 +79,22 @@ export class CatalogReader {
     const found = new Map<string, Files>()
     for await (const page of this.#bucket.list('', signal)) for (const { key, sizeBytes } of page) noteFile(found, key, sizeBytes)
     const problems: string[] = []
+    const damaged: DamagedBlock[] = []
     const known = new Map<string, KnownBlock>()
     const partial = [...found].filter(([, { metaBytes }]) => metaBytes < 0).map(([ulid]) => ulid)
     const halfRemoved = partial.filter((ulid) => found.get(ulid)!.marks.has(marks.deletion))
     const whole = [...found].filter(([, { metaBytes }]) => metaBytes >= 0)
     await inParallel(whole, descriptionsAtOnce, async ([ulid, files]) => {
       const before = this.#known.get(ulid)
-      if (before?.metaBytes === files.metaBytes) return void known.set(ulid, before)
+      if (before !== undefined && hasSameSizes(before, files)) return void known.set(ulid, before)
       const path = `${ulid}/meta.json`
       try {
-        const block = readDescription(await this.#bucket.get(path, undefined, signal), `${this.#bucket.name}/${path}`, files)
+        const { block, damage } = readDescription(await this.#bucket.get(path, undefined, signal), `${this.#bucket.name}/${path}`, files)
+        if (damage !== null) {
+          problems.push(damage)
+          if (!files.marks.has(marks.deletion)) damaged.push({ block, why: damage })
+          return
+        }
         known.set(ulid, { block, metaBytes: files.metaBytes })
         this.fetched++
       } catch (thrown) {
@@ -109,7 +117,14 @@ export class CatalogReader {
       .sort((a, b) => a.block.minTime - b.block.minTime || (a.block.ulid < b.block.ulid ? -1 : 1))
     const nowMs = this.#clock.nowMs()
     const counting = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < this.#readAfterMarkMs)
-    return { entries, blocks: withoutDuplicates(counting.map(({ block }) => block)), partial, halfRemoved, problems: problems.sort() }
+    return {
+      entries,
+      blocks: withoutDuplicates(counting.map(({ block }) => block)),
+      partial,
+      halfRemoved,
+      damaged,
+      problems: problems.sort(),
+    }
   }
 
   async #readMark(ulid: string, signal?: Cancellation): Promise<void> {
@@ -129,6 +144,10 @@ export async function readDeletionMark(bucket: Bucket, ulid: string, signal?: Ca
     if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND')) throw thrown
     return null
   }
+}
+
+function hasSameSizes({ block, metaBytes }: KnownBlock, files: Files): boolean {
+  return metaBytes === files.metaBytes && block.indexBytes === files.indexBytes && String(block.segmentBytes) === String(files.segmentBytes)
 }
 
 function isCode(thrown: unknown, code: string): boolean {

@@ -33,7 +33,13 @@ export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, re
   return found.sort((a, b) => a.startMs - b.startMs)
 }
 
-/** The parts of a range outside of the `taken` ranges. @param taken by start. */
+/** The time that two ranges share; null if there is none. */
+export function overlap(a: TimeRange, b: TimeRange): TimeRange | null {
+  const [startMs, endMs] = [Math.max(a.startMs, b.startMs), Math.min(a.endMs, b.endMs)]
+  return startMs <= endMs ? { startMs, endMs } : null
+}
+
+/** The parts of a range outside of the `taken` ranges. @param taken within the range, by start. */
 export function without(range: TimeRange, taken: readonly TimeRange[]): TimeRange[] {
   const left: TimeRange[] = []
   let from = range.startMs

@@ -66,10 +66,20 @@ export class FetchedFiles implements PagedFiles {
     return { read: (into, position) => file.read(into, position), close: () => {} }
   }
 
-  /** Keeps bytes that were fetched: whole pages, or up to the end. */
-  keep(file: FetchedFile, offset: number, bytes: Uint8Array): void {
-    this.#makeRoom(bytes.length, file)
+  /** Keeps bytes that were fetched: whole pages, or up to the end. Returns false if files in use take all the allowed space. */
+  keep(file: FetchedFile, offset: number, bytes: Uint8Array): boolean {
+    if (!this.#makeRoom(bytes.length, file)) return false
     this.#bytes += file.write(offset, bytes)
+    return true
+  }
+
+  /** The error for a file that has to be kept, and for which there is no room. */
+  full({ key }: FetchedFile): PromhiveError {
+    const bytesMax = Math.floor(this.#allowedBytes())
+    return new PromhiveError(
+      'STORAGE_FULL',
+      `cannot cache ${key}: ${this.#directory} may have ${bytesMax} bytes, and this query needs more`,
+    )
   }
 
   /** Removes the files of objects that are no longer in the bucket. */
@@ -91,19 +101,17 @@ export class FetchedFiles implements PagedFiles {
     return file
   }
 
-  /** @throws PromhiveError STORAGE_FULL if files in use take all the allowed space. */
-  #makeRoom(bytes: number, wanted: FetchedFile): void {
-    const { freeBytes } = this.#disk.space(this.#directory)
-    const bytesMax = Math.min(this.#bytesMax, (this.#bytes + freeBytes) * leftFreeShare)
+  #allowedBytes(): number {
+    return Math.min(this.#bytesMax, (this.#bytes + this.#disk.space(this.#directory).freeBytes) * leftFreeShare)
+  }
+
+  #makeRoom(bytes: number, wanted: FetchedFile): boolean {
+    const bytesMax = this.#allowedBytes()
     for (const file of this.#files.values()) {
-      if (this.#bytes + bytes <= bytesMax) return
+      if (this.#bytes + bytes <= bytesMax) return true
       if (file !== wanted && file.users === 0) this.#empty(file)
     }
-    if (this.#bytes + bytes > bytesMax)
-      throw new PromhiveError(
-        'STORAGE_FULL',
-        `cannot cache ${wanted.key}: ${this.#directory} may have ${Math.floor(bytesMax)} bytes, and this query needs more`,
-      )
+    return this.#bytes + bytes <= bytesMax
   }
 
   #empty(file: FetchedFile): void {

@@ -8,6 +8,8 @@ import { inParallel } from './in-parallel.ts'
 
 /** A request takes about as long as fetching this many bytes, so ranges with smaller gaps are fetched together. */
 const gapBytesMax = 512 << 10
+/** Ranges with gaps up to this size are always fetched together. */
+export const gapBytesMin = gapBytesMax / 16
 /** Once there are this few ranges, they are not joined over wider gaps, because their requests run in parallel. */
 const apartMax = 4
 /** Larger ranges are fetched in several requests, which come over several connections. */
@@ -19,7 +21,7 @@ const roundsMax = 10_000
 export class Fetcher {
   readonly files: FetchedFiles
   readonly #bucket: Bucket
-  readonly #pending = new Map<string, Promise<void>>()
+  readonly #pending = new Map<string, Promise<Uint8Array>>()
   readonly #requests = new Semaphore(requestsAtOnce)
 
   constructor(bucket: Bucket, files: FetchedFiles) {
@@ -27,21 +29,30 @@ export class Fetcher {
     this.files = files
   }
 
-  /** Fetches the missing bytes of these ranges, as far as the object has them. */
+  /** Fetches the missing bytes of these ranges into the file, as far as the object has them. Throws STORAGE_FULL if they do not fit. */
   async load(file: FetchedFile, ranges: readonly ByteRange[], signal: Cancellation): Promise<void> {
     const pieces = ranges.flatMap(({ offset, length }) => {
       const missing = file.missing(offset, length)
       return missing === null ? [] : piecesOf(missing)
     })
     await inParallel(pieces, requestsAtOnce, async (piece) => {
-      if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'the request was cancelled')
-      const key = `${piece.offset}+${piece.length} ${file.key}`
-      let pending = this.#pending.get(key)
-      if (pending === undefined) {
-        pending = this.#request(file, piece).finally(() => this.#pending.delete(key))
-        this.#pending.set(key, pending)
-      }
-      await unlessAborted(pending, signal)
+      await this.#piece(file, piece, signal)
+      if (file.missing(piece.offset, piece.length) !== null) throw this.files.full(file)
+    })
+  }
+
+  /** Fills `into` with the bytes from `offset` on. They are cached if there is room, so a query may read more than the cache holds. */
+  async copy(file: FetchedFile, offset: number, into: Uint8Array, signal: Cancellation): Promise<void> {
+    const end = offset + into.length
+    const missing = file.missing(offset, into.length) ?? { offset: end, length: 0 }
+    const missingEnd = missing.offset + missing.length
+    // Cached bytes are read first, because the file may be emptied while the others are fetched
+    if (missing.offset > offset) file.read(into.subarray(0, missing.offset - offset), offset)
+    if (missingEnd < end) file.read(into.subarray(missingEnd - offset), missingEnd)
+    await inParallel(piecesOf(missing), requestsAtOnce, async (piece) => {
+      const bytes = await this.#piece(file, piece, signal)
+      const from = Math.max(offset, piece.offset)
+      if (from < end) into.set(bytes.subarray(from - piece.offset, end - piece.offset), from - offset)
     })
   }
 
@@ -61,17 +72,40 @@ export class Fetcher {
     }
   }
 
+  async #piece(file: FetchedFile, piece: ByteRange, signal: Cancellation): Promise<Uint8Array> {
+    if (signal.aborted) throw canceled()
+    const key = `${piece.offset}+${piece.length} ${file.key}`
+    let pending = this.#pending.get(key)
+    if (pending === undefined) {
+      pending = this.#request(file, piece).finally(() => this.#pending.delete(key))
+      this.#pending.set(key, pending)
+    }
+    return unlessAborted(pending, signal)
+  }
+
   /** The request continues when the query that began it has ended, because other queries may wait for the same bytes. */
-  async #request(file: FetchedFile, { offset, length }: ByteRange): Promise<void> {
-    await this.#requests.run(async () => this.files.keep(file, offset, await this.#bucket.get(file.key, { offset, length })))
+  async #request(file: FetchedFile, range: ByteRange): Promise<Uint8Array> {
+    this.files.use(file, 1)
+    try {
+      const bytes = await this.#requests.run(() => this.#bucket.get(file.key, range))
+      this.files.keep(file, range.offset, bytes)
+      return bytes
+    } finally {
+      this.files.use(file, -1)
+    }
   }
 }
 
+function canceled(): PromhiveError {
+  return new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
+}
+
 /** Settles as the promise does, or rejects as soon as the signal aborts. */
-function unlessAborted(promise: Promise<void>, signal: Cancellation): Promise<void> {
+export function unlessAborted<T>(promise: Promise<T>, signal: Cancellation): Promise<T> {
   return new Promise((resolve, reject) => {
-    const gone = (): void => reject(new PromhiveError('QUERY_CANCELED', 'the request was cancelled'))
-    signal.addEventListener('abort', gone, { once: true })
+    const gone = (): void => reject(canceled())
+    if (signal.aborted) gone()
+    else signal.addEventListener('abort', gone, { once: true })
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', gone))
   })
 }
@@ -103,7 +137,7 @@ export function joined(ranges: Iterable<ByteRange>, gapMax = gapBytesMax): ByteR
 export function joinedSparingly(ranges: readonly ByteRange[]): ByteRange[] {
   const bytesOf = (some: readonly ByteRange[]): number => some.reduce((sum, { length }) => sum + length, 0)
   const bytesMax = bytesOf(ranges) * 4 + gapBytesMax
-  let found = joined(ranges, gapBytesMax / 16)
+  let found = joined(ranges, gapBytesMin)
   for (let gap = gapBytesMax / 8; gap <= gapBytesMax && found.length > apartMax; gap *= 2) {
     const wider = joined(ranges, gap)
     if (bytesOf(wider) > bytesMax) break

@@ -1,7 +1,8 @@
 // The history of a server in its bucket: keeps the list of blocks up to date, and reads series for queries.
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
-import { Cancel, type Cancellation } from '../base/cancel.ts'
+import type { Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { largest } from '../base/extremes.ts'
 import type { Logger } from '../base/logger.ts'
 import { labelsKey } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
@@ -10,7 +11,6 @@ import type { HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { readCatalog, writeCatalog } from './catalog-file.ts'
 import { type Catalog, CatalogReader, emptyCatalog } from './catalog.ts'
-import type { TimeRange } from './cover.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
 import { GuardedBucket, type Traffic } from './buckets/guarded.ts'
@@ -18,20 +18,16 @@ import { Maintenance, type HaltedBlocks, type MaintenanceOptions } from './maint
 import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
 import { mergeWindow, type HiveWindow } from './window.ts'
-import {
-  type HistoryResponse,
-  type HistoryIdentity,
-  type HistoryRequest,
-  HistoryReader,
-  type LabelResponse,
-  type LabelRequest,
-  type MissingPart,
-} from './reader.ts'
+import { HistoryReader } from './reader.ts'
+import type { Reading, ReadScope, Unlisted } from './reading.ts'
+import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
 
 export type HistoryOptions = Readonly<{
   /** Directory for data read from the bucket, and for blocks that wait for their upload. */
   directory: string
   cacheBytes: number
+  /** Memory for pages of indexes. */
+  pageCacheBytes?: number
   /** How often the bucket is listed. */
   listEveryMs: number
   identity: HistoryIdentity
@@ -60,12 +56,11 @@ export type HistoryStatus = Readonly<{
   blocks: number
   partialBlocks: number
   problems: readonly string[]
-  /** Time up to which this server's samples are in the bucket; −∞: none are. */
-  ownEndMs: number
   /** Time up to which this server itself has uploaded samples. */
   uploadedUntilMs: number
-  /** Time up to which samples of other servers are in the bucket. */
-  othersEndMs: number
+  /** The servers with blocks in the bucket, and how this one is identified among them. */
+  sources: readonly SourceExtent[]
+  identity: HistoryIdentity
   cachedBytes: number
   uploads: Readonly<{ waiting: number; done: number; failed: number }>
   compactions: Readonly<{ done: number; failed: number; halted: HaltedBlocks }>
@@ -122,7 +117,7 @@ export class History {
       directory: `${options.directory}/compacting`,
       ...(options.node !== undefined && { node: options.node }),
     })
-    this.#reader = new HistoryReader(new Fetcher(this.#bucket, this.#files), options.identity)
+    this.#reader = new HistoryReader(new Fetcher(this.#bucket, this.#files), options.identity, options.pageCacheBytes)
     this.#uploader = new Uploader({
       ...deps,
       bucket: this.#bucket,
@@ -165,8 +160,7 @@ export class History {
   /** Sets new external labels and replica labels for this server. */
   identify(identity: HistoryIdentity): void {
     this.#identity = identity
-    this.#reader.identify(identity)
-    this.#reader.use(this.#catalog.blocks)
+    this.#reader.identity = identity
     this.#deps.listed?.(this.status())
   }
 
@@ -185,31 +179,16 @@ export class History {
     return this.#listing
   }
 
-  /** The answer names the samples that cannot be read. Throws as HistoryReader does. */
-  async read(question: HistoryRequest, signal: Cancellation): Promise<HistoryResponse> {
+  /** Runs a query's work on the blocks of the bucket. It may be run twice. */
+  async read<T>(scope: ReadScope, signal: Cancellation, work: (reading: Reading) => Promise<T>): Promise<T> {
     const why = await this.#firstList()
-    if (why !== null) {
-      const { ownUntilMs, selectors } = question
-      return {
-        series: selectors.map(() => []),
-        missing: selectors.map((range) => allOf(range, ownUntilMs, why)),
-        coarseUntilMs: selectors.map(() => -Infinity),
-      }
+    for (let isRetry = false; ; isRetry = true) {
+      const reading = this.#reader.begin(scope, signal, why === null ? this.#unlisted() : { fromMs: -Infinity, why })
+      const result = await work(reading).finally(() => reading.close())
+      if (isRetry || !reading.isOutdated) return result
+      // a compactor may have removed blocks since the last list, and the blocks that replace them are in a new one
+      await this.list().catch(() => {})
     }
-    const response = this.#withUnlisted(
-      question,
-      await this.#inTime(question.timeoutMs, signal, (late) => this.#reader.read(question, late)),
-    )
-    // a compactor may have removed blocks since the last list, and the blocks that replace them are in a new one
-    if (!response.missing.some((parts) => parts.some(({ isGone }) => isGone))) return response
-    await this.list().catch(() => {})
-    return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.read(question, late))
-  }
-
-  async labelTexts(question: LabelRequest, signal: Cancellation): Promise<LabelResponse> {
-    const why = await this.#firstList()
-    if (why !== null) return { texts: [], missing: allOf(question, question.ownUntilMs, why) }
-    return this.#inTime(question.timeoutMs, signal, (late) => this.#reader.labelTexts(question, late))
   }
 
   /**
@@ -233,9 +212,9 @@ export class History {
       blocks: blocks.length,
       partialBlocks: partial.length,
       problems,
-      ownEndMs: this.#reader.endMs(true),
       uploadedUntilMs: this.#uploadedUntilMs(),
-      othersEndMs: this.#reader.endMs(false),
+      sources: this.#reader.extents(),
+      identity: this.#identity,
       cachedBytes: this.#files.bytes,
       uploads: { waiting: this.#uploader.waiting, done: this.#uploader.uploaded, failed: this.#uploader.failed },
       compactions: {
@@ -297,35 +276,12 @@ export class History {
     return ageMs > this.#options.listEveryMs + outdatedMs
   }
 
-  /**
-   * Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them:
-   * then they are missing from the answer.
-   */
-  #withUnlisted({ selectors, ownUntilMs }: HistoryRequest, response: HistoryResponse): HistoryResponse {
-    if (this.#options.node === undefined || !this.#isOutdated) return response
-    const listedUntilMs = this.#reader.endMs(true)
+  /** Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them from their storage. */
+  #unlisted(): Unlisted | null {
+    if (this.#options.node === undefined || !this.#isOutdated) return null
+    const own = this.#reader.extents().filter(({ labels }) => kindOf(labels, this.#identity) !== 'other')
     const why = this.#bucket.trouble ?? `${this.#bucket.name} has not been listed for some minutes`
-    const unlisted = selectors.map(({ startMs, endMs }) => allOf({ startMs: Math.max(startMs, listedUntilMs), endMs }, ownUntilMs, why))
-    return { ...response, missing: response.missing.map((parts, i) => [...parts, ...unlisted[i]!]) }
-  }
-
-  /**
-   * Stops reading after `timeoutMs`; samples that a slow bucket has not delivered by then are missing.
-   * Throws QUERY_CANCELED if the query was canceled.
-   */
-  async #inTime<T>(timeoutMs: number, signal: Cancellation, read: (late: Cancellation) => Promise<T>): Promise<T> {
-    const late = new Cancel()
-    const end = (): void => late.cancel()
-    const timer = this.#deps.clock.after(timeoutMs, end)
-    signal.addEventListener('abort', end, { once: true })
-    try {
-      const response = await read(late)
-      if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
-      return response
-    } finally {
-      timer.cancel()
-      signal.removeEventListener('abort', end)
-    }
+    return { fromMs: largest(own.map(({ endMs }) => endMs + 1)), why }
   }
 
   async #list(): Promise<void> {
@@ -336,7 +292,7 @@ export class History {
       for (const problem of catalog.problems)
         if (!this.#catalog.problems.includes(problem)) logger.error({ problem }, 'a block in the bucket is left out')
       this.#catalog = catalog
-      this.#reader.use(catalog.blocks)
+      this.#reader.use(catalog.blocks, catalog.damaged)
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()
@@ -378,10 +334,4 @@ export class History {
       return messageOf(thrown)
     }
   }
-}
-
-/** The missing part when the bucket could not be listed: all time that this server's own storage does not cover. */
-function allOf({ startMs, endMs }: TimeRange, ownUntilMs: number, why: string): MissingPart[] {
-  const end = Math.min(endMs, ownUntilMs - 1)
-  return end < startMs ? [] : [{ startMs, endMs: end, why }]
 }

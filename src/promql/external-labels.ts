@@ -5,38 +5,34 @@
 //
 // A label is added only where something above needs it, because it costs time for each series.
 // Series that have the label already, such as those of other servers, keep theirs.
-import type { Labels } from '../model/labels.ts'
+import { labelPairs, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatcher } from '../model/matching.ts'
 import type { Call, Expr, Span, VectorSelector } from './ast.ts'
 import { valueType } from './check.ts'
 
-type External = ReadonlyMap<string, string>
 type Names = ReadonlySet<string>
+/** Matchers can select by all labels. Results have those that are not hidden. */
+type External = Readonly<{ values: ReadonlyMap<string, string>; hidden: Names }>
 
 /** Calls that look at labels by themselves, whatever is above them. */
 const lookingAtLabels = new Set(['label_replace', 'label_join', 'sort_by_label', 'sort_by_label_desc', 'info'])
 
-export function withExternalLabels(expr: Expr, labels: Labels): Expr {
-  const external = mapOf(labels)
-  return shown(expr, new Set(external.keys()), external)
+/** @param hidden names of labels that results do not get, such as replica labels. */
+export function withExternalLabels(expr: Expr, labels: Labels, hidden: Names = new Set()): Expr {
+  const values = new Map(labelPairs(labels))
+  return shown(expr, new Set(values.keys()), { values, hidden })
 }
 
 /** Matchers for the storage: an absent label stands for the external one. */
 export function withoutExternalLabels(matchers: readonly Matcher[], labels: Labels): Matcher[] {
-  return storedMatchers(matchers, mapOf(labels))
-}
-
-function mapOf(labels: Labels): External {
-  const external = new Map<string, string>()
-  for (let i = 0; i < labels.length; i += 2) external.set(labels[i]!, labels[i + 1]!)
-  return external
+  return storedMatchers(matchers, new Map(labelPairs(labels)))
 }
 
 /** @param needed external labels that what is above looks at. */
 function shown(expr: Expr, needed: Names, external: External): Expr {
   const below = <T extends Expr | null>(one: T, names = needed): T => (one === null ? one : (shown(one, names, external) as T))
-  const all = (): Names => new Set(external.keys())
+  const all = (): Names => new Set(external.values.keys())
   switch (expr.kind) {
     case 'number':
     case 'string':
@@ -58,7 +54,7 @@ function shown(expr: Expr, needed: Names, external: External): Expr {
       }
     case 'aggregate': {
       const { op, grouping, without } = expr
-      const grouped = new Set([...external.keys()].filter((name) => grouping.includes(name) !== without))
+      const grouped = new Set([...external.values.keys()].filter((name) => grouping.includes(name) !== without))
       const keepsLabels = ['topk', 'bottomk', 'limitk', 'limit_ratio'].includes(op)
       return { ...expr, param: below(expr.param), expr: below(expr.expr, keepsLabels ? new Set([...needed, ...grouped]) : grouped) }
     }
@@ -72,11 +68,11 @@ function shownCall(call: Call, needed: Names, external: External): Expr {
   if (func === 'absent' || func === 'absent_over_time') {
     // the result has the labels that are asked for by `=`
     const selector = selectorIn(call.args[0])
-    const asked = new Set(selector?.matchers.filter(({ name, kind }) => kind === '=' && external.has(name)).map(({ name }) => name))
+    const asked = new Set(selector?.matchers.filter(({ name, kind }) => kind === '=' && external.values.has(name)).map(({ name }) => name))
     const args = call.args.map((arg) => (selector === null ? shown(arg, needed, external) : bare(arg, external)))
     return labelled({ ...call, args }, asked, external)
   }
-  const names = lookingAtLabels.has(func) ? new Set(external.keys()) : needed
+  const names = lookingAtLabels.has(func) ? new Set(external.values.keys()) : needed
   // the second argument of info() chooses labels, not samples
   const args = call.args.map((arg, i) => (func === 'info' && i === 1 ? arg : shown(arg, names, external)))
   const readsRange = call.args.some((arg) => selectorIn(arg) !== null && valueType(arg) === 'matrix')
@@ -96,10 +92,12 @@ function bare(arg: Expr, external: External): Expr {
 
 function labelled(expr: Expr, needed: Names, external: External): Expr {
   const { span } = expr
-  return [...needed].reduce<Expr>((inner, name) => {
-    const texts = [name, external.get(name)!.replaceAll('$', '$$$$'), name, '']
-    return { kind: 'call', span, func: 'label_replace', args: [inner, ...texts.map((value) => textNode(value, span))] }
-  }, expr)
+  return [...needed]
+    .filter((name) => !external.hidden.has(name))
+    .reduce<Expr>((inner, name) => {
+      const texts = [name, external.values.get(name)!.replaceAll('$', '$$$$'), name, '']
+      return { kind: 'call', span, func: 'label_replace', args: [inner, ...texts.map((value) => textNode(value, span))] }
+    }, expr)
 }
 
 function textNode(value: string, span: Span): Expr {
@@ -107,10 +105,10 @@ function textNode(value: string, span: Span): Expr {
 }
 
 function stored(selector: VectorSelector, external: External): VectorSelector {
-  return { ...selector, matchers: storedMatchers(selector.matchers, external) }
+  return { ...selector, matchers: storedMatchers(selector.matchers, external.values) }
 }
 
-function storedMatchers(matchers: readonly Matcher[], external: External): Matcher[] {
+function storedMatchers(matchers: readonly Matcher[], external: External['values']): Matcher[] {
   const out = matchers.flatMap((matcher) => storedMatcher(matcher, external.get(matcher.name)))
   const isTooWide = out.every((matcher) => compileMatcher(matcher).matches(''))
   return matchers.length > 0 && isTooWide ? [{ name: '__name__', kind: '=~', value: '.+' }, ...out] : out

@@ -26,6 +26,11 @@ function wantedOf(matchers: readonly Matcher[]): Wanted | null {
   return { suffix, matchers: [...others, equals(metricNameLabel, only.value.slice(0, -suffix.length)), equals('le', '')], takes }
 }
 
+/** The matchers of the native histograms that a selector also finds; null if it finds none. */
+export function nativeMatchers(matchers: readonly Matcher[]): readonly Matcher[] | null {
+  return wantedOf(matchers)?.matchers ?? null
+}
+
 export function withNativeAsClassic(source: SeriesSource, budget: Budget): SeriesSource {
   return {
     select(query) {

@@ -10,7 +10,7 @@ import { History } from '../../src/history/history.ts'
 import { labelsFromObject } from '../../src/model/labels.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
-import { HistoryWorld, hour } from '../support/buckets/history.ts'
+import { HistoryWorld, hour, readSamples } from '../support/buckets/history.ts'
 
 const isLarge = process.env['BENCH'] === '1'
 const [blocks, series] = isLarge ? [26, 100] : [3, 10]
@@ -83,32 +83,15 @@ it('a cold year takes few requests', async () => {
   const options = { directory: '/history', cacheBytes: 1e10, listEveryMs: 1e9, identity }
   const history = new History(options, { bucket: world.bucket, disk: world.disk, clock: nodeClock(), logger: silentLogger })
   const endMs = blocks * blockMs
-  const steps = endMs / hour
   const before = process.cpuUsage()
   const startMs = performance.now()
-  const answer = await history.read(
-    {
-      selectors: [
-        {
-          matchers: [{ name: '__name__', kind: '=', value: 'requests_total' }],
-          startMs: 0,
-          endMs,
-          lookedAt: { firstMs: everyMs, stepMs: hour, steps, windowMs: everyMs, newestOnly: true },
-          resolutionMaxMs: 0,
-          aggregate: 'average',
-        },
-      ],
-      ownUntilMs: endMs,
-      samplesMax: 5e7,
-      timeoutMs: 1e6,
-    },
-    new Cancel(),
-  )
+  const selector = { matchers: [{ name: '__name__', kind: '=', value: 'requests_total' }], endMs }
+  const answer = await history.read({ ownUntilMs: endMs }, new Cancel(), (reading) => readSamples(reading, selector))
   const tookMs = performance.now() - startMs
   const { user, system } = process.cpuUsage(before)
   const { requests } = history.status().traffic
-  expect(answer.missing).toEqual([[]])
-  expect(answer.series[0]!.map(({ times }) => times.length)).toEqual(new Array(series).fill(steps))
+  expect(answer.missing).toEqual([])
+  expect(Object.values(answer.series).map(({ length }) => length)).toEqual(new Array(series).fill(endMs / everyMs))
   expect(requests.list + requests.get).toBeLessThanOrEqual(1 + blocks * 4)
   if (isLarge) console.log(`${requests.list + requests.get} requests, ${tookMs.toFixed()} ms, ${Math.round((user + system) / 1000)} ms CPU`)
   expect(tookMs).toBeLessThan(isLarge ? 2_000 : 10_000)

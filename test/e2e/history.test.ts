@@ -1,7 +1,7 @@
 // A real server with a bucket in a directory: older samples and newer ones are one series, and a bucket that is away is a warning.
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
@@ -64,4 +64,49 @@ it('answers from the bucket what is older than its own samples', async () => {
   expect(await again.api('label/cluster/values')).toEqual(['eu'])
   expect(await again.api('labels', { 'match[]': 'up' })).toEqual(['__name__', 'cluster', 'instance', 'job'])
   await again.stop()
+})
+
+it("fills its own gap from its partner's blocks, takes Thanos' parameters, and reports a damaged block", async () => {
+  const pair = new ServerHome({ config: 'global: { external_labels: { cluster: eu, replica: a } }' })
+  onTestFinished(() => pair.remove())
+  const disk = nodeDisk()
+  const directory = join(pair.path, 'bucket')
+  for (const path of [directory, pair.dataDirectory]) disk.makeDirectory(path)
+  const world = new HistoryWorld(undefined, new DirectoryBucket(disk, directory))
+  const startMs = Math.floor(Date.now() / hour) * hour - 12 * hour
+  // Counters that grow by 10 per second
+  const rows = (from: number, to: number, offsetMs: number, shift: number) =>
+    ['1', '2', '3'].map((instance) => {
+      const times = Array.from({ length: (to - from) * 60 }, (_, i) => from * hour + i * 60_000 + offsetMs)
+      return { labels: { __name__: 'x_total', instance }, samples: times.map((time) => [startMs + time, shift + time / 100]) }
+    })
+  const hours = (from: number, to: number) => ({ minTime: startMs + from * hour, maxTime: startMs + to * hour })
+  await world.put(rows(0, 2, 7_000, 1e6), { cluster: 'eu', replica: 'a' }, hours(0, 2))
+  await world.put(rows(0, 10, 31_000, 0), { cluster: 'eu', replica: 'b' }, hours(0, 10))
+  const damaged = await world.put(rows(10, 11, 0, 0), { cluster: 'us', replica: 'a' }, hours(10, 11))
+  disk.remove(`${directory}/${damaged.ulid}/chunks/000001`)
+  for (const [from, to] of [[2, 4], [7, 9]]) writeBlock(disk, pair.dataDirectory, rows(from, to, 7_000, 1e6), hours(from, to)) // prettier-ignore
+  const bucketFlag = `--objstore.config={type: FILESYSTEM, config: {directory: '${directory}'}}`
+  const server = await pair.start(bucketFlag, '--query.replica-label=replica', '--query.external-labels', '--history.compact=off')
+  onTestFinished(async () => void (await server.stop()))
+  const seconds = (hours: number): string => String((startMs + hours * hour) / 1000)
+  const range = { start: seconds(1), end: seconds(9.5), step: '60' }
+  const { result } = await server.api('query_range', { query: 'round(rate(x_total[5m]), 0.001)', ...range })
+  expect(result.map(({ metric, values }) => [metric, values.length, [...new Set(values.map(([, value]) => value))]])).toEqual(
+    ['1', '2', '3'].map((instance) => [{ cluster: 'eu', instance }, 511, ['10']]),
+  )
+  const shown = async (more: Record<string, string>) => {
+    const found = await server.api('query', { query: 'count by (cluster, replica) (x_total)', time: seconds(3), ...more })
+    return found.result.map(({ metric, value }) => `${Object.values(metric).join(' ')}: ${value[1]}`).sort()
+  }
+  expect(await shown({ max_source_resolution: '0s' })).toEqual(['eu: 3'])
+  expect(await shown({ dedup: 'false' })).toEqual(['eu a: 3', 'eu b: 3'])
+  expect(await shown({ 'replicaLabels[]': 'cluster' })).toEqual(['a: 3', 'b: 3'])
+  await expect(shown({ max_source_resolution: '-5' })).rejects.toThrow('400 bad_data: invalid parameter "max_source_resolution"')
+  await expect(shown({ dedup: 'maybe' })).rejects.toThrow('400 bad_data: invalid parameter "dedup"')
+  expect(await server.api('labels', { start: seconds(0), end: seconds(9) })).toEqual(['__name__', 'cluster', 'instance'])
+  expect(await server.api('label/replica/values', { start: seconds(0), end: seconds(9), dedup: 'false' })).toEqual(['a', 'b'])
+  const strict = { query: 'count(x_total)', 'match[]': 'x_total', time: seconds(10.5), start: seconds(10), partial_response: 'false' }
+  for (const path of ['query', 'series', 'labels'])
+    await expect(server.api(path, strict)).rejects.toThrow(/^500 unavailable.*chunks.000001 has 0 bytes/)
 })

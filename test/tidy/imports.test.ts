@@ -14,7 +14,17 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/cloud': ['src/base', 'src/model', 'src/ports'],
   'src/promql': ['src/base', 'src/model', 'src/kernels'],
   'src/tsdb': ['src/base', 'src/model', 'src/kernels', 'src/ports'],
-  'src/history': ['src/base', 'src/model', 'src/ports', 'src/tsdb', 'src/schema', 'src/cloud', 'src/config', 'protocols/http'],
+  'src/history': [
+    'src/base',
+    'src/model',
+    'src/kernels',
+    'src/ports',
+    'src/tsdb',
+    'src/schema',
+    'src/cloud',
+    'src/config',
+    'protocols/http',
+  ],
   'src/relabel': ['src/base', 'src/model'],
   'src/template': ['src/base', 'src/model'],
   // a mechanism's file has its section of the configuration, too

@@ -56,6 +56,8 @@ export type SeriesColumns = Readonly<{
   times: Float64Array
   values: Float64Array
   histograms: readonly (Histogram | null)[] | null
+  /** Undefined if none is known. */
+  startTimes?: Float64Array
 }>
 /** `bytesMax` 0 = no limit. */
 export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>

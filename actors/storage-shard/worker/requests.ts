@@ -221,6 +221,7 @@ function samples(source: SeriesSource, { matchers, startMs, endMs, samplesMax }:
       times: columns.times.slice(0, columns.length),
       values: new Float64Array(columns.bits.slice(0, columns.length * 2).buffer),
       histograms: columns.histograms,
+      ...(columns.startTimes !== null && { startTimes: columns.startTimes.slice(0, columns.length) }),
     })
   }
   return out.sort((a, b) => compareLabels(a.labels, b.labels))

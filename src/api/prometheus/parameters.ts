@@ -115,9 +115,27 @@ export function booleanOf(text: string): boolean | null {
 
 /** Thanos' parameter partial_response: whether the response may omit samples that are currently unavailable. */
 export function partialResponseOf(form: Form): boolean {
-  const text = form.first('partial_response')
+  return isOn(form, 'partial_response')
+}
+
+/** A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
+export type BucketParameters = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto' }>
+
+/** Thanos' parameters dedup, replicaLabels[] and max_source_resolution. The result is empty if none of them changes anything. */
+export function bucketParametersOf(form: Form): Readonly<{ bucket?: BucketParameters }> {
+  const named = form.all('replicaLabels[]')
+  const replicaLabels = !isOn(form, 'dedup') ? [] : named.length > 0 ? named : null
+  const resolution = form.first('max_source_resolution') === 'auto' ? 'auto' : durationOr(form, 'max_source_resolution')
+  if (typeof resolution === 'number' && resolution < 0) throw invalidParameter('max_source_resolution', 'it must not be negative')
+  if (replicaLabels === null && resolution === null) return {}
+  return { bucket: { ...(replicaLabels !== null && { replicaLabels }), ...(resolution !== null && { resolution }) } }
+}
+
+/** A boolean parameter that is true by default. */
+function isOn(form: Form, name: string): boolean {
+  const text = form.first(name)
   const given = text === '' ? true : booleanOf(text)
-  if (given === null) throw invalidParameter('partial_response', `strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
+  if (given === null) throw invalidParameter(name, `strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
   return given
 }
 

@@ -20,6 +20,8 @@ import {
   maxTimeMs,
   minTimeMs,
   partialResponseOf,
+  bucketParametersOf,
+  type BucketParameters,
   timeOf,
   timeOr,
   wholeMs,
@@ -64,6 +66,7 @@ export type QueryOptions = Readonly<{
   partialResponse?: boolean
   /** Whether a large response may be streamed. Default: false. */
   isStreamed?: boolean
+  bucket?: BucketParameters
   origin: RequestOrigin
 }>
 
@@ -399,6 +402,7 @@ function queryOptions(edge: Edge, request: ApiRequest, limit: number): QueryOpti
     cost: edge.options.enableQueryCost ? costOf(form) : null,
     partialResponse: partialResponseOf(form),
     isStreamed: true,
+    ...bucketParametersOf(form),
     origin: originOf(edge, request),
   }
 }

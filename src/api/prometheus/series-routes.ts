@@ -12,7 +12,16 @@ import { badRequest, type Form } from '../edge/form.ts'
 import { defaultRange } from './default-range.ts'
 import { type ApiRoute, json, limitParameter, matchParameter, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
 import { listOf, ref, text } from './openapi-schemas.ts'
-import { invalidParameter, limitOf, maxTimeMs, minTimeMs, partialResponseOf, timeOr } from './parameters.ts'
+import {
+  bucketParametersOf,
+  type BucketParameters,
+  invalidParameter,
+  limitOf,
+  maxTimeMs,
+  minTimeMs,
+  partialResponseOf,
+  timeOr,
+} from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import { type Found, type QueryResponse, type QueryLanguage, truncated } from './query-routes.ts'
 import { type ReadMemory, reservedResponse } from './reserved-response.ts'
@@ -28,6 +37,7 @@ export type SeriesQuery = Readonly<{
   limit: number
   /** The same as for queries. */
   partialResponse?: boolean
+  bucket?: BucketParameters
 }>
 
 /** A request for label names, for values of the label `name`, or for label sets. */
@@ -178,10 +188,10 @@ function seriesQuery(
   const limit = limitOf(form)
   const given = { startMs: timeOr(form, 'start', minTimeMs), endMs: timeOr(form, 'end', maxTimeMs) }
   const { startMs, endMs, warnings } = defaultRange(form, given, options.listRangeMsDefault, clock.nowMs())
-  const partialResponse = partialResponseOf(form)
+  const thanos = { partialResponse: partialResponseOf(form), ...bucketParametersOf(form) }
   try {
     const matchers = matcherSets(backend.language, form.all('match[]'))
-    return { query: { matchers, startMs, endMs, limit, partialResponse }, warnings }
+    return { query: { matchers, startMs, endMs, limit, ...thanos }, warnings }
   } catch (thrown) {
     if (nameMatch && thrown instanceof PromhiveError) throw invalidParameter('match[]', thrown.message)
     throw thrown

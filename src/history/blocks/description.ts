@@ -26,6 +26,9 @@ export type HistoryBlock = Readonly<{
   segmentBytes: readonly number[]
 }>
 
+/** A block whose description can be read, but whose files are not those that were uploaded. */
+export type DamagedBlock = Readonly<{ block: HistoryBlock; why: string }>
+
 const ulid = textOf(isUlid, 'a ULID')
 const stringMap: Shape<Record<string, string>> = (value, path) => {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) fail(path, 'not an object')
@@ -52,22 +55,26 @@ const metaShape = object({
   ),
 })
 
-/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
+/**
+ * `damage`: how the block's files differ from those that were uploaded; null if they do not.
+ * @throws PromhiveError STORAGE_CORRUPT that names the file.
+ */
 export function readDescription(
   bytes: Uint8Array,
   path: string,
   files: Readonly<{ indexBytes: number; segmentBytes: readonly number[] }>,
-): HistoryBlock {
+): Readonly<{ block: HistoryBlock; damage: string | null }> {
   try {
     const meta = metaShape(JSON.parse(utf8Text(bytes)), '')
     // without this section nobody knows which server the samples are from, and Thanos refuses such blocks too
     if (meta.thanos === null) fail('thanos', 'missing: no program has uploaded this block for Thanos')
+    let damage: string | null = null
     for (const { rel_path: name, size_bytes: bytes } of meta.thanos.files) {
       const segment = /^chunks\/(\d+)$/.exec(name)?.[1]
       const there = name === 'index' ? files.indexBytes : segment === undefined ? bytes : (files.segmentBytes[Number(segment) - 1] ?? 0)
-      if (there !== bytes) fail('', `${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`)
+      if (there !== bytes) damage ??= `block ${meta.ulid} is damaged: ${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`
     }
-    return {
+    const block = {
       ulid: meta.ulid,
       minTime: meta.minTime,
       maxTime: meta.maxTime,
@@ -80,6 +87,7 @@ export function readDescription(
       indexBytes: files.indexBytes,
       segmentBytes: files.segmentBytes,
     }
+    return { block, damage }
   } catch (thrown) {
     throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
   }

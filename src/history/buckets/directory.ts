@@ -43,7 +43,7 @@ export class DirectoryBucket implements Bucket {
       const bytes = new Uint8Array(range.length)
       const got = file.read(bytes, range.offset)
       if (got < range.length)
-        throw new PromhiveError('UNAVAILABLE', `cannot read ${path}: it ends after ${range.offset + got} bytes`, { path })
+        throw new PromhiveError('STORAGE_CORRUPT', `cannot read ${path}: it ends after ${range.offset + got} bytes`, { path })
       return bytes
     } finally {
       file.close()

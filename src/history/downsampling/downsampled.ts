@@ -9,7 +9,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { divide } from '../../model/histogram-arithmetic.ts'
 import { SampleColumns } from '../../model/samples.ts'
-import { decodeChunk, sampleCount } from '../../tsdb/chunks/decode.ts'
+import { chunkEncoding, decodeChunk, sampleCount } from '../../tsdb/chunks/decode.ts'
 
 export const downsampledEncoding = 0xff
 
@@ -20,9 +20,16 @@ export type Aggregate = 'average' | 'min' | 'max' | 'counter'
 const [sums, counts] = [new SampleColumns(), new SampleColumns()]
 
 /** Appends the points of a chunk in the closed range. Throws PromhiveError DECODE. */
-export function decodeDownsampled(chunk: Uint8Array, aggregate: Aggregate, startMs: number, endMs: number, into: SampleColumns): void {
+export function decodeDownsampled(
+  chunk: Uint8Array,
+  aggregate: Aggregate | 'count',
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+): void {
   if (aggregate !== 'average') {
     const part = partOf(chunk, parts[aggregate])
+    if (aggregate === 'counter' && part?.[0] === chunkEncoding.xor) return decodeCounter(chunk, part, startMs, endMs, into)
     // native histograms have neither minimum nor maximum
     if (part !== null) return decodeChunk(part[0]!, part.subarray(1), startMs, endMs, into)
   }
@@ -42,6 +49,32 @@ export function decodeDownsampled(chunk: Uint8Array, aggregate: Aggregate, start
     else into.push(sums.times[i]!, 0, divide(histogram, weight))
     into.weigh(into.length - 1, weight)
   }
+}
+
+const [counter, maxima] = [new SampleColumns(), new SampleColumns()]
+
+/**
+ * Like a whole chunk, a section of it begins and ends with true values, so that samples of other blocks can continue the counter. Where the
+ * range cuts a chunk with resets, the maximum of the window there is used as the true value.
+ */
+function decodeCounter(chunk: Uint8Array, part: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
+  counter.clear()
+  decodeChunk(part[0]!, part.subarray(1), -Infinity, Infinity, counter)
+  const { times, values, length } = counter
+  let [from, to] = [0, length]
+  while (from < to && times[from]! < startMs) from++
+  while (from < to && times[to - 1]! > endMs) to--
+  if (from === to) return
+  const hasResets = values[length - 1] !== values[length - 2]
+  const pushMaximum = (timeMs: number): void => {
+    const max = partOf(chunk, parts.max)
+    maxima.clear()
+    if (max !== null) decodeChunk(max[0]!, max.subarray(1), timeMs, timeMs, maxima)
+    if (maxima.length > 0) into.push(timeMs, maxima.values[0]!)
+  }
+  if (hasResets && from > 0) pushMaximum(times[from]!)
+  for (let i = from; i < to; i++) into.push(times[i]!, values[i]!)
+  if (hasResets && to < length) pushMaximum(times[to - 1]!)
 }
 
 export type DownsampledParts = Readonly<Record<keyof typeof parts, SampleColumns>>

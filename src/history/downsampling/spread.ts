@@ -1,70 +1,134 @@
 // Downsampled points lie far apart: with one point an hour, most steps of a query that looks back five minutes would find no point, and no
-// rate would find two. So each step gets points of its own: the mean of the last whole window, as Thanos shows it, or a counter that grows
-// evenly from point to point. This avoids gaps in graphs that are zoomed in.
-import { SampleColumns } from '../../model/samples.ts'
-import { joinCounters } from './counters.ts'
-import type { LookedAt } from '../thinning.ts'
+// rate would find two. So the points are resampled at the times that the steps look at, and a graph that is zoomed in has no gaps.
+//
+//   selector         a step that finds no point gets the mean of the window that it lies in
+//   counter          grows evenly from point to point, and gets samples at both ends of each range
+//   other functions  a window is cut at the ends of the ranges, and its samples are divided among the pieces by their length
+import { add, multiply, subtract, withCounterReset } from '../../model/histogram-arithmetic.ts'
+import { detectReset } from '../../model/histogram-reset.ts'
+import { counterReset, type Histogram } from '../../model/histogram.ts'
+import type { SampleColumns } from '../../model/samples.ts'
+import { isStaleAt } from '../../model/staleness.ts'
+import { copySample } from '../../tsdb/chunks/encode.ts'
+import { beforeWindow, type Points } from '../points.ts'
 
 /**
- * Replaces downsampled points, each of which stands for the `resolutionMs` before it,
- * if the query's look-back window is shorter than two such spans.
+ * The steps of a query are at firstMs + k · stepMs, k < steps; if stepMs is 0, all are at firstMs.
+ * The step at t reads the samples in (t − windowMs, t]: all of them, or only the newest. `isWeighted`: the function adds up samples.
  */
-export function spread(columns: SampleColumns, lookedAt: LookedAt, resolutionMs: number, isCounter: boolean): void {
-  if (columns.length === 0 || columns.histograms !== null || lookedAt.windowMs >= resolutionMs * 2) return
-  const points = new SampleColumns(columns.length)
-  const lastValue = isCounter ? joinCounters([columns], points) : NaN
-  const { times, values, length } = isCounter ? points : columns
-  const { weights } = columns
-  const out = new SampleColumns()
-  // share of a point's samples that falls to each new point: two new points share a window
-  const share = lookedAt.newestOnly ? 1 : lookedAt.windowMs / 2 / resolutionMs
-  let next = 0
-  for (const ms of timesLookedAt(lookedAt, times[0]! - resolutionMs + 2, times[length - 1]!)) {
-    while (next < length && times[next]! < ms) next++
-    const end = times[next]!
-    const start = next > 0 ? times[next - 1]! : -Infinity
-    if (!isCounter) {
-      const at = ms - start < resolutionMs ? next - 1 : end - resolutionMs < ms ? next : -1
-      if (at === -1) continue // the series has no samples at that time
-      out.push(ms, values[at]!)
-      out.weigh(out.length - 1, (weights?.[at] ?? 1) * share)
-    } else if (end === ms) out.push(ms, values[next]!)
-    else if (end - start <= resolutionMs * 2)
-      out.push(ms, values[next - 1]! + ((values[next]! - values[next - 1]!) * (ms - start)) / (end - start))
+export type LookedAt = Readonly<{
+  firstMs: number
+  stepMs: number
+  steps: number
+  windowMs: number
+  newestOnly: boolean
+  isWeighted: boolean
+}>
+
+/** Resamples the series of one selector. */
+export class Spreader {
+  readonly #lookedAt: LookedAt
+  readonly #isCounter: boolean
+  /** The times of new samples, ascending. */
+  readonly #times: Float64Array
+
+  constructor(lookedAt: LookedAt, isCounter: boolean) {
+    const { firstMs, stepMs, steps, windowMs, newestOnly } = lookedAt
+    this.#lookedAt = lookedAt
+    this.#isCounter = isCounter
+    // A range is open at its start, so a counter also needs a sample right after it. Other functions get two samples in each range.
+    const backMs = newestOnly ? [0] : [0, windowMs, isCounter ? windowMs - 1 : Math.floor(windowMs / 2)]
+    const times = new Float64Array((stepMs === 0 ? 1 : steps) * backMs.length)
+    for (let i = 0; i < times.length; i++) times[i] = firstMs + Math.floor(i / backMs.length) * stepMs - backMs[i % backMs.length]!
+    this.#times = times.sort().filter((time, i) => i === 0 || time !== times[i - 1])
   }
-  const endMs = times[length - 1]!
-  const endValue = values[length - 1]!
-  // a step right behind the last window finds the last point itself, if no newer block has samples before it
-  if (!isCounter && lookedAt.newestOnly && (out.length === 0 || out.times[out.length - 1]! < endMs)) {
-    out.push(endMs, endValue)
-    out.weigh(out.length - 1, weights?.[length - 1] ?? 1)
+
+  /** Appends the raw samples as they are, and the resampled points. */
+  spread({ columns, resolutions }: Points, into: SampleColumns): void {
+    const { times, length } = columns
+    const { windowMs, newestOnly, isWeighted } = this.#lookedAt
+    const wanted = this.#times
+    let to = 0
+    for (let i = 0; i < length; i++) {
+      const timeMs = times[i]!
+      const resolutionMs = resolutions?.[i] ?? 0
+      if (resolutionMs === 0) {
+        copyPoint(columns, i, timeMs, 1, into)
+        continue
+      }
+      // The last point of a chunk has the time of its last sample, so a window begins at the point before it if no window is missing
+      const windowAfterMs = beforeWindow(timeMs, resolutionMs)
+      const follows = i > 0 && times[i - 1]! > windowAfterMs - resolutionMs
+      const afterMs = follows ? times[i - 1]! : windowAfterMs
+      while (to < wanted.length && wanted[to]! <= afterMs) to++
+      const from = to
+      while (to < wanted.length && wanted[to]! < timeMs) to++
+      if (this.#isCounter) this.#interpolate(columns, i, follows ? from : to, to, into)
+      else if (newestOnly) this.#repeat(columns, i, from, to, into)
+      else this.#divide(columns, i, Math.max(afterMs, windowAfterMs), from, isWeighted || windowMs < resolutionMs * 2 ? to : from, into)
+    }
   }
-  columns.clear()
-  for (let i = 0; i < out.length; i++) {
-    columns.push(out.times[i]!, out.values[i]!)
-    columns.weigh(i, out.weights?.[i] ?? 1)
+
+  /** Each of these methods appends samples at the times [from, to), and then the point `index` itself. */
+  #repeat(columns: SampleColumns, index: number, from: number, to: number, into: SampleColumns): void {
+    const previousMs = index > 0 && !isStaleAt(columns.bits, index - 1) ? columns.times[index - 1]! : -Infinity
+    for (let k = from; k < to; k++)
+      if (this.#times[k]! - previousMs >= this.#lookedAt.windowMs) copyPoint(columns, index, this.#times[k]!, 1, into)
+    copyPoint(columns, index, columns.times[index]!, 1, into)
   }
-  if (!isCounter) return
-  // end as downsampled chunks do: the added-up growth, then the true last value with the same timestamp
-  if (out.length === 0 || out.times[out.length - 1]! < endMs) columns.push(endMs, endValue)
-  columns.push(endMs, lastValue)
+
+  #divide(columns: SampleColumns, index: number, afterMs: number, from: number, to: number, into: SampleColumns): void {
+    const endMs = columns.times[index]!
+    let startMs = afterMs
+    for (let k = from; k < to; k++) {
+      const cutMs = this.#times[k]!
+      // Windows end a millisecond before round times. A range that ends at such a time is not meant to include the next window.
+      if (cutMs <= afterMs + 1) continue
+      copyPoint(columns, index, cutMs, (cutMs - startMs) / (endMs - afterMs), into)
+      startMs = cutMs
+    }
+    copyPoint(columns, index, endMs, (endMs - startMs) / (endMs - afterMs), into)
+  }
+
+  #interpolate(columns: SampleColumns, index: number, from: number, to: number, into: SampleColumns): void {
+    const { times, values, histograms } = columns
+    const endMs = times[index]!
+    const histogram = histograms?.[index] ?? null
+    if (from === to || (histogram === null) !== ((histograms?.[index - 1] ?? null) === null))
+      return into.push(endMs, values[index]!, histogram)
+    const startMs = times[index - 1]!
+    if (histogram !== null) return this.#interpolateHistograms(histograms![index - 1]!, histogram, startMs, endMs, from, to, into)
+    const end = values[index]!
+    const start = end < values[index - 1]! ? 0 : values[index - 1]!
+    const slope = (end - start) / (endMs - startMs)
+    for (let k = from; k < to; k++) into.push(this.#times[k]!, Math.min(end, start + slope * (this.#times[k]! - startMs)))
+    into.push(endMs, end)
+  }
+
+  #interpolateHistograms(
+    start: Histogram,
+    end: Histogram,
+    startMs: number,
+    endMs: number,
+    from: number,
+    to: number,
+    into: SampleColumns,
+  ): void {
+    const growth = detectReset(end, start) ? null : (subtract(end, start)?.result ?? null)
+    for (let k = from; k <= to; k++) {
+      const timeMs = k < to ? this.#times[k]! : endMs
+      const share = (timeMs - startMs) / (endMs - startMs)
+      const value = k === to ? end : growth === null ? multiply(end, share) : add(start, multiply(growth, share))!.result
+      // With these hints, rounding errors are not taken for resets
+      const hint = growth === null && k === from ? counterReset.reset : counterReset.notReset
+      into.push(timeMs, value.sum, end.counterReset === counterReset.gauge ? value : withCounterReset(value, hint))
+    }
+  }
 }
 
-/**
- * Times of the new points, ascending, in a closed range: each step if the query reads only the newest sample,
- * else two times in each window.
- */
-function* timesLookedAt({ firstMs, stepMs, steps, windowMs, newestOnly }: LookedAt, fromMs: number, toMs: number): Generator<number> {
-  const count = stepMs === 0 ? 1 : steps
-  const half = Math.max(1, Math.floor(windowMs / 2))
-  if (newestOnly || count === 1 || stepMs >= windowMs) {
-    const first = stepMs === 0 ? 0 : Math.max(0, Math.floor((fromMs - firstMs) / stepMs))
-    for (let k = first; k < count; k++) {
-      const step = firstMs + k * stepMs
-      if (step - windowMs >= toMs) return
-      for (const ms of newestOnly ? [step] : [step - half, step]) if (ms >= fromMs && ms <= toMs) yield ms
-    }
-    return
-  }
-  for (let ms = Math.max(fromMs, firstMs - half); ms <= Math.min(toMs, firstMs + (count - 1) * stepMs); ms += half) yield ms
+/** @param share of the point's samples that the copy stands for. */
+function copyPoint(from: SampleColumns, index: number, timeMs: number, share: number, into: SampleColumns): void {
+  copySample(from, index, into)
+  into.times[into.length - 1] = timeMs
+  into.weigh(into.length - 1, (from.weights?.[index] ?? 1) * share)
 }

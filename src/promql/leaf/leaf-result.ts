@@ -31,4 +31,6 @@ export type LeafResult = {
   raw: RawSeries[] | null
   annotations: readonly Annotation[]
   stats: LeafStats
+  /** For each step, how far the samples cover its window (windows.ts). */
+  coverage?: Uint8Array
 }

@@ -79,6 +79,8 @@ export type Leaf = Readonly<{
   selectors: number
   /** For estimates of a query's cost: the number of series that are read; the others are assumed to cost the same. 0: reads all series. */
   sampledMax: number
+  /** Whether the storage adds `coverage` to the result. */
+  notesCoverage?: boolean
   /** Position of the selector in the query. */
   span: Span
 }>

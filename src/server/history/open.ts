@@ -1,10 +1,12 @@
 // The history of a server with a bucket. Loaded only with --objstore.config-file or --objstore.config.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import { cacheBytes } from '../../base/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { outdatedMs, waitingDirectory } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
-import type { HistoryIdentity } from '../../history/reader.ts'
+import { pageCacheBytesDefault } from '../../history/reader.ts'
+import type { HistoryIdentity } from '../../history/sources.ts'
 import { objstoreConfigOf } from '../../history/buckets/open.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -119,6 +121,7 @@ export async function openHistory(
       options: {
         directory,
         cacheBytes: flags['history.cache-size'],
+        pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
         listEveryMs,
         identity: identityOf(externalLabels),
         maintenance: {
@@ -132,6 +135,7 @@ export async function openHistory(
       },
       config: flags['objstore.config'],
       configFile: flags['objstore.config-file'],
+      queryPool: storage.workers.queryMemory.pool.setup,
       userAgent: `Promhive/${buildInfo.version}`,
     },
   })
@@ -180,7 +184,7 @@ export async function openHistory(
       client,
       clock,
       localStartMs: () => localStartMs(storage, clock),
-      samplesMax: flags['query.max-samples'],
+      timeoutMs: flags['query.timeout'],
       downsampling: flags['query.auto-downsampling'],
     }),
     async overview(works) {

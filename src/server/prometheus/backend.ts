@@ -134,7 +134,10 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     },
     metadata: () => deps.request(channels.metadata, ''),
   })
-  const external = (): Labels => deps.loaded().config.global.externalLabels
+  const external = {
+    labels: (): Labels => deps.loaded().config.global.externalLabels,
+    replicaLabels: settings.flags['query.replica-label'],
+  }
   const areShown = settings.flags['query.external-labels']
   return {
     life: { state: deps.state, reload: deps.reload, quit: deps.quit },

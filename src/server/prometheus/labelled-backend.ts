@@ -1,11 +1,12 @@
 // Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask Thanos' querier for
 // `cluster="eu"` go on as they are.
 // Rules, federation and remote read see what is stored, as in Prometheus.
+import type { BucketParameters } from '../../api/prometheus/parameters.ts'
 import type { Found, QueryResponse, QueryBackend } from '../../api/prometheus/query-routes.ts'
 import type { ListQuery, SeriesBackend, SeriesQuery } from '../../api/prometheus/series-routes.ts'
 import { releasePages } from '../../base/shared-pages.ts'
 import type { Cancellation } from '../../base/cancel.ts'
-import { compareText, labelPairs, labelsFrom, labelsKey, labelValue, type Labels } from '../../model/labels.ts'
+import { compareText, labelPairs, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { withExternalLabels, withoutExternalLabels } from '../../promql/external-labels.ts'
@@ -14,12 +15,20 @@ import { printExpr } from '../../promql/print.ts'
 import { writeLabelSets } from '../../../actors/storage-shard/shared/label-sets-json.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 
-/** @param external the labels now; a reload may change them. */
-export function labelledQueries(backend: QueryBackend, external: () => Labels, features: PromqlFeatures): QueryBackend {
-  const rewritten = <Q extends Readonly<{ query: string }>>(asked: Q): Q => {
+/** `labels`: the external labels now; a reload may change them. */
+export type ExternalLabels = Readonly<{ labels: () => Labels; replicaLabels: readonly string[] }>
+type Request = Readonly<{ bucket?: BucketParameters }>
+
+/** Replica labels select series, but responses do not show them, because the series of all replicas are merged. */
+function hiddenFrom({ bucket }: Request, { replicaLabels }: ExternalLabels): Set<string> {
+  return new Set(bucket?.replicaLabels ?? replicaLabels)
+}
+
+export function labelledQueries(backend: QueryBackend, external: ExternalLabels, features: PromqlFeatures): QueryBackend {
+  const rewritten = <Q extends Request & Readonly<{ query: string }>>(asked: Q): Q => {
     // a wrong query is refused as it was written
     const { expr } = parseExpr(asked.query, features)
-    return expr === null ? asked : { ...asked, query: printExpr(withExternalLabels(expr, external())) }
+    return expr === null ? asked : { ...asked, query: printExpr(withExternalLabels(expr, external.labels(), hiddenFrom(asked, external))) }
   }
   return {
     ...backend,
@@ -29,19 +38,20 @@ export function labelledQueries(backend: QueryBackend, external: () => Labels, f
   }
 }
 
-export function labelledSeries(backend: SeriesBackend, external: () => Labels): SeriesBackend {
+export function labelledSeries(backend: SeriesBackend, external: ExternalLabels): SeriesBackend {
+  const shown = (query: Request): Labels => withoutLabels(external.labels(), hiddenFrom(query, external))
   const stored = <Q extends SeriesQuery>(query: Q): Q => ({
     ...query,
-    matchers: query.matchers.map((matchers) => withoutExternalLabels(matchers, external())),
+    matchers: query.matchers.map((matchers) => withoutExternalLabels(matchers, external.labels())),
   })
   const labelNames = async (query: SeriesQuery, signal: Cancellation): Promise<Found<string>> => {
     const { values, warnings } = await backend.labelNames(stored(query), signal)
-    const added = values.length === 0 ? [] : Array.from(labelPairs(external()), ([name]) => name)
+    const added = values.length === 0 ? [] : Array.from(labelPairs(shown(query)), ([name]) => name)
     return { values: distinctTexts([...values, ...added]), warnings }
   }
   const labelValues = async (name: string, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> => {
     const { values, warnings } = await backend.labelValues(name, stored(query), signal)
-    const own = labelValue(external(), name)
+    const own = labelValue(shown(query), name)
     if (own === '') return { values, warnings }
     // the label stands for its absence, so some series must lack it
     const absent = { name, kind: '=', value: '' } as const
@@ -64,7 +74,7 @@ export function labelledSeries(backend: SeriesBackend, external: () => Labels): 
     // For the label sets as objects, arrays, keys and text again
     reservationOf(signal)?.reserve(text.length * 10)
     const sets = JSON.parse(text) as readonly Readonly<Record<string, string>>[]
-    const labelled = sets.map((set) => labelsFrom([...labelPairs(external()), ...Object.entries(set)]))
+    const labelled = sets.map((set) => labelsFrom([...labelPairs(shown(query)), ...Object.entries(set)]))
     writeLabelSets([...new Map(labelled.map((set) => [labelsKey(set), set])).values()], 0, out)
     return { ...response, data: out.parts() }
   }

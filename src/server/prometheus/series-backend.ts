@@ -44,7 +44,7 @@ export function seriesBackend(
       pastOf(query)?.labelTexts(name, query, signal),
     ])
     const older = past === undefined ? [] : [past.texts.toSorted(compareText)]
-    return { values: mergeTexts([...own.answers, ...older]), warnings: [...own.warnings, ...(past?.lacks ?? [])] }
+    return { values: mergeTexts([...own.answers, ...older]), warnings: [...own.warnings, ...accepted(past?.lacks ?? [], query)] }
   }
   return {
     labelNames: (query, signal) => texts(null, query, signal),
@@ -69,13 +69,13 @@ export function seriesBackend(
             matchers.map((one) => ({ matchers: one, startMs, endMs, stepMs: 0 })),
             signal,
           ),
-          past?.labels(matchers, { startMs, endMs }, signal),
+          past?.series(query, signal),
         ])
-        warnings = [...own.warnings, ...(theirs?.warnings ?? []), ...(older?.lacks ?? [])]
-        const elsewhere = [...(theirs?.series ?? []), ...(older?.series ?? [])].flat()
+        warnings = [...own.warnings, ...(theirs?.warnings ?? []), ...accepted(older?.lacks ?? [], query)]
+        const elsewhere = [...(theirs?.series ?? []).flat().map(({ labels }) => labels), ...(older?.series ?? [])]
         // For the label sets as arrays, and their keys
         for (const { strings, refs, ends } of own.answers) reservation?.reserve(copiedBytes(strings) + refs.length * 20 + ends.length * 120)
-        const sets = distinct([...own.answers.flatMap(unpackLabels), ...elsewhere.map(({ labels }) => labels)])
+        const sets = distinct([...own.answers.flatMap(unpackLabels), ...elsewhere])
         count = sets.length
         writeLabelSets(sets, limit, out)
       } else {
@@ -111,14 +111,18 @@ async function partly<Q, A>(
   holders: SeriesHolders,
   operation: Operation<Q, A>,
   request: Q,
-  { startMs, partialResponse = true }: Range & Readonly<{ partialResponse?: boolean }>,
+  query: Range & Readonly<{ partialResponse?: boolean }>,
   signal?: Cancellation,
 ): Promise<Readonly<{ answers: A[]; warnings: string[] }>> {
-  const gaps = new Gaps({ startMs })
+  const gaps = new Gaps({ startMs: query.startMs })
   const responses = await holders.requestAll(operation, request, signal, gaps)
-  const warnings = gaps.warnings()
+  return { answers: responses, warnings: accepted(gaps.warnings(), query) }
+}
+
+/** Returns the warnings about missing data, or throws if the caller does not accept partial answers. */
+function accepted(warnings: readonly string[], { partialResponse = true }: Range & Readonly<{ partialResponse?: boolean }>): string[] {
   if (!partialResponse && warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))
-  return { answers: responses, warnings }
+  return [...warnings]
 }
 
 /** For responses without warnings: throws if data is missing. */

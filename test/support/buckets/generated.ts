@@ -38,7 +38,7 @@ export function generatedValue(series: number, sample: number): number {
 export type GeneratedSize = Readonly<{ days: number; series: number; blockHours: number }>
 
 /** Writes raw blocks as a sidecar would upload them, with chunks of 120 samples. */
-export async function generateBucket(directory: string, { days, series, blockHours }: GeneratedSize): Promise<void> {
+export async function generateBucket(directory: string, { days, series, blockHours }: GeneratedSize, replica = ''): Promise<void> {
   const disk = nodeDisk()
   const drafts = `${directory}.drafts`
   for (const path of [directory, drafts]) disk.makeDirectory(path)
@@ -48,7 +48,7 @@ export async function generateBucket(directory: string, { days, series, blockHou
   for (let first = 0; first < days * 24 * 60; first += perBlock) {
     const minTime = generatedStartMs + first * generatedStepMs
     const maxTime = minTime + blockHours * hourMs
-    const ulid = ulidFrom(maxTime, 'generated')
+    const ulid = ulidFrom(maxTime, `generated${replica}`)
     const writer = new BlockWriter(disk, drafts, ulid)
     for (let i = 0; i < series; i++) {
       samples.clear()
@@ -57,7 +57,7 @@ export async function generateBucket(directory: string, { days, series, blockHou
     }
     const compaction = { level: 1, sources: [ulid], parents: [], deletable: false, failed: false, hints: [] }
     const meta = writer.finish({ minTime, maxTime, compaction, shard: null })!
-    const labels = labelsFromObject(generatedExternalLabels)
+    const labels = labelsFromObject({ ...generatedExternalLabels, replica })
     await uploadBlock(bucket, disk, `${drafts}/${ulid}`, meta, { labels, source: 'sidecar', resolutionMs: 0, nowMs: maxTime })
     disk.remove(`${drafts}/${ulid}`)
   }

@@ -6,9 +6,12 @@ import { CatalogReader } from '../../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { FetchedFiles } from '../../../src/history/fetched-files.ts'
 import { Fetcher } from '../../../src/history/fetcher.ts'
-import { HistoryReader, type HistoryIdentity, type HistoryRequest, type HistorySelector } from '../../../src/history/reader.ts'
+import { HistoryReader } from '../../../src/history/reader.ts'
+import type { Reading } from '../../../src/history/reading.ts'
+import type { HistoryIdentity } from '../../../src/history/sources.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
 import { uploadBlock, type UploadedAs } from '../../../src/history/blocks/upload.ts'
-import { labelsFromObject, printSeries, type Labels } from '../../../src/model/labels.ts'
+import { labelsFromObject, printSeries } from '../../../src/model/labels.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -43,7 +46,7 @@ export class HistoryWorld {
   async reader(identity: HistoryIdentity, nowMs = 0): Promise<HistoryReader> {
     const catalog = await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read()
     const reader = new HistoryReader(new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)), identity)
-    reader.use(catalog.blocks)
+    reader.use(catalog.blocks, catalog.damaged)
     return reader
   }
 }
@@ -57,22 +60,26 @@ export async function ended<T>(clock: SimulatedClock, work: Promise<T>): Promise
   return work
 }
 
+/** All samples of a selector's series by their printed labels, and what is missing. */
+export async function readSamples(reading: Reading, given) {
+  const defaults = { startMs: 0, endMs: 1e13, resolutionMaxMs: 0, resolutionLimitMs: Infinity, readsAround: false }
+  const selector = { ...defaults, lookedAt: null, aggregate: 'average', isCounter: false, ...given }
+  const selection = await reading.select(selector)
+  const series: Record<string, SampleColumns> = {}
+  for await (const batch of selection.batches(selector))
+    for (let i = 0; i < batch.length; i++) {
+      const columns = new SampleColumns()
+      batch.read(i, columns)
+      if (columns.length > 0) series[printSeries(batch.labels(i))] = columns
+    }
+  const missing = [...reading.unlisted(selector), ...reading.missing(selector, selection.parts)]
+  return { series, missing: missing.map(({ startMs, endMs, why }) => `${startMs}-${endMs} ${why}`) }
+}
+
 /** Series and their samples as text, for one selector. */
-export async function readText(
-  reader: HistoryReader,
-  selector: Partial<HistorySelector> & Pick<HistorySelector, 'matchers'>,
-  question: Partial<HistoryRequest> = {},
-): Promise<{ series: Record<string, string>; missing: readonly string[] }> {
-  const whole = { startMs: 0, endMs: 1e13, lookedAt: null, resolutionMaxMs: 0, aggregate: 'average' as const, ...selector }
-  const { series, missing } = await reader.read(
-    { selectors: [whole], ownUntilMs: 1e13, samplesMax: 1e9, timeoutMs: 1e6, ...question },
-    new Cancel(),
-  )
-  const text = (labels: Labels): string => printSeries(labels)
-  return {
-    series: Object.fromEntries(
-      series[0]!.map(({ labels, times, values }) => [text(labels), Array.from(times, (time, i) => `${time}:${values[i]}`).join(' ')]),
-    ),
-    missing: missing[0]!.map(({ startMs, endMs, why }) => `${startMs}-${endMs} ${why}`),
-  }
+export async function readText(reader: HistoryReader, selector, scope = {}) {
+  const reading = reader.begin({ ownUntilMs: 1e13, ...scope }, new Cancel())
+  const { series, missing } = await readSamples(reading, selector).finally(() => reading.close())
+  const text = ({ length, times, values }: SampleColumns) => Array.from({ length }, (_, i) => `${times[i]}:${values[i]}`).join(' ')
+  return { series: Object.fromEntries(Object.entries(series).map(([name, columns]) => [name, text(columns)])), missing }
 }

@@ -1,89 +1,96 @@
-// Queries over downsampled blocks give what the samples behind them give, and go on over the edge to raw ones.
-import { expect, it } from 'vitest'
-import { Cancel } from '../../../src/base/cancel.ts'
+// Queries over downsampled blocks give about what the samples behind them give, at any zoom, and go on over the edge to raw samples.
+import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import type { Aggregate } from '../../../src/history/downsampling/downsampled.ts'
-import type { HistorySeries } from '../../../src/history/gathered-series.ts'
-import { uploadBlock } from '../../../src/history/blocks/upload.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
-import type { SampleColumns, SeriesSource } from '../../../src/model/samples.ts'
-import { Budget, plan, runQuery } from '../../../src/promql/engine.ts'
-import { promqlFeatures } from '../../../src/promql/features.ts'
-import { parseExpr } from '../../../src/promql/parse/parse.ts'
-import { newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
-import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
 import { downsample } from '../../support/buckets/downsample.ts'
-import { HistoryWorld, hour } from '../../support/buckets/history.ts'
-import { xorChunks, type Sample } from '../../support/tsdb/blocks.ts'
+import { hour } from '../../support/buckets/history.ts'
+import { differences, histogramOf, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
 
-const external = labelsFromObject({ cluster: 'eu' })
+const minute = 60_000
 const rng = seededRng(3)
-/** A counter that is reset now and then, every 15 seconds; never at the edge of a window. */
-const samples: Sample[] = []
-for (let time = 7_000, value = 0; time < 24 * hour; time += 15_000) {
-  value = rng.chance(0.002) ? 1 : value + rng.below(10)
-  samples.push([time, value])
-}
-/** From here on there are only samples. */
-const rawFromMs = 16 * hour
+const times = Array.from({ length: 36 * 60 }, (_, i) => i * minute + 7_000)
+/** The counters grow by about 10 per second, and `x` is reset twice. */
+const grown = (i: number): number => i * 600 + rng.below(30)
+const all: Series[] = [
+  { labels: { __name__: 'x' }, samples: times.map((time, i) => [time, grown(((i + 200) % 700) + 1)]) },
+  { labels: { __name__: 'g' }, samples: times.map((time, i) => [time, 1_000 + i / 4 + rng.below(4)]) },
+  { labels: { __name__: 'h' }, samples: times.map((time, i) => [time, histogramOf(grown(i + 1))]) },
+]
+const at = (timeMs: number) => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
 
-async function worldWith(isDownsampled: boolean): Promise<HistoryWorld> {
-  const world = new HistoryWorld()
-  const put = async (chunks: readonly ChunkData[], minTime: number, maxTime: number, resolutionMs: number): Promise<void> => {
-    const ulid = ulidFrom(maxTime, `${resolutionMs}`)
-    const writer = new BlockWriter(world.disk, '/blocks', ulid)
-    writer.add(labelsFromObject({ __name__: 'x' }), chunks)
-    const meta = writer.finish({ minTime, maxTime, compaction: newCompaction(ulid), shard: null })!
-    await uploadBlock(world.bucket, world.disk, `/blocks/${ulid}`, meta, { labels: external, source: 'compactor', resolutionMs, nowMs: 0 })
+/** Two blocks of 12 hours in this resolution, and then raw samples. */
+async function world(resolutionMs: number): Promise<QueryWorld> {
+  const made = new QueryWorld()
+  for (const from of [0, 12, 24]) await made.upload('eu a', all, from * hour, (from + 12) * hour, from < 24 ? resolutionMs : 0)
+  return made
+}
+
+describe.each([
+  ['5m', await world(5 * minute)],
+  ['1h', await world(hour)],
+])('resolution %s', (_, made) => {
+  const check = async (query: string, range, tolerance: number): Promise<void> => {
+    const { answer, warnings } = await made.query(query, range)
+    expect(Object.keys(answer)).toHaveLength(1)
+    expect([...differences(answer, truth(all, query, range), tolerance), ...warnings]).toEqual([])
   }
-  const old = samples.filter(([time]) => time < rawFromMs)
-  if (isDownsampled) await put(downsample(old, 300_000), 0, rawFromMs, 300_000)
-  else await put(xorChunks(old), 0, rawFromMs, 0)
-  await put(xorChunks(samples.filter(([time]) => time >= rawFromMs)), rawFromMs, 24 * hour, 0)
-  return world
-}
 
-function sourceOf(all: readonly HistorySeries[]): SeriesSource {
-  const read = (index: number, into: SampleColumns): void => {
-    const { times, values, weights } = all[index]!
-    into.clear()
-    times.forEach((time, i) => {
-      into.push(time, values[i]!)
-      into.weigh(i, weights?.[i] ?? 1)
-    })
-  }
-  return { select: () => ({ length: all.length, labels: (index) => all[index]!.labels, read }) }
-}
+  it.each([
+    ['count_over_time(g[2h])', 0],
+    ['sum_over_time(g[2h])', 1e-9],
+    ['avg_over_time(g[2h])', 1e-9],
+    ['min_over_time(g[2h])', 0],
+    ['max_over_time(g[2h])', 0],
+    ['count_over_time(h[2h])', 0],
+    ['sum_over_time(h[2h])', 1e-9],
+  ])('whole windows: %s', (query, tolerance) => check(query, { startMs: 2 * hour, endMs: 35 * hour, stepMs: hour }, tolerance))
 
-async function valuesOf(query: string, aggregate: Aggregate, isDownsampled: boolean): Promise<number[]> {
-  const reader = await (await worldWith(isDownsampled)).reader({ externalLabels: external, replicaLabels: [] })
-  const selector = { matchers: [], startMs: 0, endMs: 24 * hour, lookedAt: null, resolutionMaxMs: 300_000, aggregate }
-  const { series } = await reader.read({ selectors: [selector], ownUntilMs: 1e13, samplesMax: 1e9, timeoutMs: 1e6 }, new Cancel())
-  const planned = plan(parseExpr(query, promqlFeatures(new Set())).expr!, {
-    startMs: 2 * hour,
-    endMs: 23 * hour,
-    stepMs: hour,
-    lookbackMs: 300_000,
-    defaultSubqueryStepMs: 60_000,
-    features: { delayedNameRemoval: false, useStartTimestamps: false, typeAndUnitLabels: false },
+  it.each([
+    ['g', 0.015],
+    ['avg_over_time(g[10m])', 0.015],
+    ['max_over_time(g[2m])', 0.02],
+    ['count_over_time(g[10m])', 0.15],
+    ['rate(x[5m])', 0.06],
+    ['increase(x[3h])', 0.02],
+    ['irate(x[5m])', 0.08],
+    ['rate(h[5m])', 0.06],
+    ['increase(h[3h])', 0.02],
+  ])('zoomed in: %s', async (query, tolerance) => {
+    await check(query, { startMs: 5 * hour + 10 * minute, endMs: 5 * hour + 40 * minute, stepMs: 15_000 }, tolerance)
+    await check(query, at(5.5 * hour), tolerance)
+    // over the edge between two blocks
+    await check(query, { startMs: 11 * hour, endMs: 13 * hour, stepMs: 2 * minute }, tolerance)
+    // at the edge to raw samples, a range may be off by one scrape interval
+    await check(query, { startMs: 23 * hour, endMs: 28 * hour, stepMs: 2 * minute }, query.includes('[5m]') ? 0.25 : tolerance)
   })
-  const budget = new Budget({ samplesMax: 1e9, deadlineMs: Infinity, nowMs: () => 0, isCanceled: () => false, pause: () => false })
-  const { value } = runQuery(planned, sourceOf(series[0]!), budget)
-  return value.kind === 'matrix' ? Array.from(value.vector.values.subarray(0, value.grid.steps)) : []
-}
 
-it.each<[string, Aggregate, number]>([
-  ['count_over_time(x[2h])', 'average', 0],
-  ['sum_over_time(x[2h])', 'average', 1e-9],
-  ['avg_over_time(x[2h])', 'average', 1e-9],
-  ['min_over_time(x[2h])', 'min', 0],
-  ['max_over_time(x[2h])', 'max', 0],
-  // the first and the last minutes of a range are guessed from its points
-  ['increase(x[2h])', 'counter', 0.05],
-])('%s', async (query, aggregate, tolerance) => {
-  const [raw, coarse] = [await valuesOf(query, aggregate, false), await valuesOf(query, aggregate, true)]
-  expect(raw).toHaveLength(22)
-  raw.forEach((value, i) => expect(Math.abs(coarse[i]! - value)).toBeLessThanOrEqual(Math.abs(value) * tolerance))
+  it('rates over resets', () => check('rate(x[2h])', { startMs: 3 * hour, endMs: 35 * hour, stepMs: 13 * minute }, 0.02))
+})
+
+it('a counter with resets continues in the storage, which begins within a chunk as Thanos writes it', async () => {
+  const made = new QueryWorld()
+  const chunks = downsample(all[0]!.samples, 5 * minute, 10_000)
+  const meta = { minTime: 0, maxTime: 36 * hour }
+  await made.put([{ labels: all[0]!.labels, samples: [], chunks }], { cluster: 'eu', replica: 'a' }, meta, { resolutionMs: 5 * minute })
+  await made.history.list()
+  made.localStartMs = 14 * hour
+  made.local = within(all, 14 * hour, Infinity)
+  const range = { startMs: 2 * hour, endMs: 35 * hour, stepMs: 30 * minute }
+  expect(differences((await made.query('rate(x[1h])', range)).answer, truth(all, 'rate(x[1h])', range), 0.02)).toEqual([])
+})
+
+it('max_source_resolution chooses the blocks, and is never exceeded', async () => {
+  const made = await world(hour)
+  await made.upload('eu a', all, 12 * hour, 24 * hour)
+  const range = { startMs: 6 * hour, endMs: 18 * hour, stepMs: 6 * hour }
+  const isRaw = async (when, resolution?: number | 'auto') => {
+    const { answer, warnings } = await made.query('g', when, { bucket: { resolution } })
+    const raw = truth(all, 'g', when)['g']!
+    return [[...raw].map(([time, value]) => (answer['g']?.has(time) ? answer['g'].get(time) === value : null)), warnings.length]
+  }
+  expect(await isRaw(range)).toEqual([[false, false, false], 0])
+  expect(await isRaw(range, 'auto')).toEqual([[false, false, false], 0])
+  expect(await isRaw(range, 0)).toEqual([[null, null, true], 1])
+  expect(await isRaw(range, hour - 1)).toEqual([[null, null, true], 1])
+  expect(await isRaw(at(18 * hour))).toEqual([[true], 0])
+  expect(await isRaw(at(18 * hour), hour)).toEqual([[false], 0])
 })

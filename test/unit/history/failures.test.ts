@@ -5,12 +5,11 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { ConfiguredBucket } from '../../../src/history/buckets/configured.ts'
 import { History } from '../../../src/history/history.ts'
-import type { HistoryResponse } from '../../../src/history/reader.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
-import { HistoryWorld } from '../../support/buckets/history.ts'
+import { HistoryWorld, readSamples } from '../../support/buckets/history.ts'
 import { s3Yaml, testPorts } from '../../support/buckets/objstore.ts'
 import { s3Host } from '../../support/buckets/s3-host.ts'
 
@@ -33,31 +32,25 @@ async function world(key = 'key') {
     { directory: '/history', cacheBytes: 1e9, listEveryMs: 300_000, identity },
     { bucket, disk, clock, logger: silentLogger },
   )
-  const read = (): Promise<HistoryResponse> =>
-    history.read(
-      {
-        selectors: [{ matchers: [{ name: '__name__', kind: '=', value: 'up' }], startMs: 0, endMs: 1_000, lookedAt: null, resolutionMaxMs: 0, aggregate: 'average' }],
-        ownUntilMs: 500, samplesMax: 1e6, timeoutMs: 30_000,
-      },
-      new Cancel(),
-    ) // prettier-ignore
+  const selector = { matchers: [{ name: '__name__', kind: '=', value: 'up' }], endMs: 1_000 }
+  const read = () => history.read({ ownUntilMs: 500 }, new Cancel(), (reading) => readSamples(reading, selector))
   return { clock, network, host, history, read, config }
 }
 
 /** Lets time pass until it is there; how long that took, and what is missing. */
 async function answered(
   clock: SimulatedClock,
-  reading: Promise<HistoryResponse>,
+  reading: ReturnType<typeof readSamples>,
 ): Promise<{ tookMs: number; samples: number; missing: string[] }> {
   const startedMs = clock.monotonicMs()
-  let answer: HistoryResponse | null = null
+  let answer = null
   void reading.then((one) => (answer = one))
   for (let i = 0; i < 1_000 && answer === null; i++) await clock.advance(100)
   const { series, missing } = answer!
   return {
     tookMs: clock.monotonicMs() - startedMs,
-    samples: series[0]!.length,
-    missing: missing[0]!.map(({ startMs, endMs, why }) => `${startMs}-${endMs} ${why}`),
+    samples: Object.keys(series).length,
+    missing,
   }
 }
 
@@ -88,14 +81,13 @@ it('away later: the blocks that it has are missing, and further queries do not w
   expect((await answered(clock, read())).tookMs).toBeLessThan(1_000)
 })
 
-it('slow: what has not come in time is missing', async () => {
-  const { clock, read, network, history } = await world()
+it('slow: the query waits as long as responses keep coming', async () => {
+  const { clock, read, network, history, host } = await world()
   await Promise.all([history.list(), clock.advance(1_000)])
-  network.faults.latencyMs = [7_000, 7_000]
+  network.serve('s3:9000', (request) => clock.sleep(14_000).then(() => host.handler(request)))
   const slow = await answered(clock, read())
-  expect(slow.tookMs).toBeLessThan(31_000)
-  // what has come is kept, so that asking again ends well
-  expect((await answered(clock, read())).missing).toEqual([])
+  expect(slow).toMatchObject({ samples: 1, missing: [] })
+  expect(slow.tookMs).toBeGreaterThanOrEqual(28_000)
 })
 
 it('wrong credentials: the file is read again when it has changed', async () => {

@@ -10,7 +10,7 @@ import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { ended, HistoryWorld, hour } from '../../support/buckets/history.ts'
+import { ended, HistoryWorld, hour, readSamples } from '../../support/buckets/history.ts'
 
 const day = 24 * hour
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
@@ -61,9 +61,11 @@ async function live(bucket: DirectoryBucket, clock: SimulatedClock): Promise<voi
 /** Samples behind all points that queries read. */
 async function samplesIn(bucket: DirectoryBucket, nowMs: number): Promise<number> {
   const reader = await new HistoryWorld(undefined, bucket).reader(identity, nowMs)
-  const selector = { matchers: [], startMs: 0, endMs: 18 * day, lookedAt: null, resolutionMaxMs: hour, aggregate: 'average' as const }
-  const { series } = await reader.read({ selectors: [selector], ownUntilMs: 1e13, samplesMax: 1e9, timeoutMs: 1e6 }, new Cancel())
-  return series[0]!.reduce((sum, { times, weights }) => sum + times.reduce((of, _, i) => of + (weights?.[i] ?? 1), 0), 0)
+  const { series } = await readSamples(reader.begin({ ownUntilMs: 1e13 }, new Cancel()), { matchers: [], resolutionMaxMs: hour })
+  return Object.values(series).reduce(
+    (sum, { length, weights }) => sum + (weights?.subarray(0, length).reduce((a, b) => a + b) ?? length),
+    0,
+  )
 }
 
 async function left(bucket: DirectoryBucket, clock: SimulatedClock): Promise<string[]> {

@@ -25,7 +25,6 @@ it('shows own series as they were scraped, and those of others with their labels
     [{ matchers: [up] }, { ownUntilMs: 2 }, { 'up{job="a"}': '1:1', 'up{cluster="us", job="a"}': '2:2' }],
     [{ matchers: [up, { name: 'cluster', kind: '=', value: 'us' }] }, {}, { 'up{cluster="us", job="a"}': '2:2' }],
     [{ matchers: [up, { name: 'cluster', kind: '!=', value: 'us' }] }, {}, { 'up{job="a"}': '1:1 2:2 3:3' }],
-    [{ matchers: [up] }, { labelsOnly: true }, { 'up{job="a"}': '', 'up{cluster="us", job="a"}': '' }],
   ]
   for (const [selector, question, series] of rows) expect(await readText(reader, selector, question)).toEqual({ series, missing: [] })
 })
@@ -55,10 +54,8 @@ it('reads many series of large blocks in a few requests, and nothing twice', asy
     )
   expect(requests).toBeLessThanOrEqual(3 * 3)
   const before = requests
-  const lookedAt = { firstMs: hour, stepMs: hour, steps: 5, windowMs: hour, newestOnly: true }
-  const thin = await readText(reader, { matchers: [m3], lookedAt })
+  expect((await readText(reader, { matchers: [m3] })).series).toEqual(series)
   expect(requests).toBe(before)
-  expect(Object.values(thin.series).every((text) => text.split(' ').length <= 5 + 2)).toBe(true)
 })
 
 it('says which part is missing, and gives the rest', async () => {
@@ -77,7 +74,6 @@ it('says which part is missing, and gives the rest', async () => {
     return get(key, ...rest)
   }
   expect(await readText(reader, { matchers: [up] })).toEqual({ series: { up: '5:5 205:205' }, missing: ['100-199 the bucket is away'] })
-  await expect(readText(reader, { matchers: [up] }, { samplesMax: 1 })).rejects.toThrow('too many samples')
   world.bucket.get = get
   expect(await readText(reader, { matchers: [up] })).toEqual({ series: { up: '5:5 105:105 205:205' }, missing: [] })
 })

@@ -1,0 +1,54 @@
+// Serves the calls of queries in the history thread.
+import { appendAll } from '../../src/base/append-all.ts'
+import type { Cancellation } from '../../src/base/cancel.ts'
+import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
+import type { History } from '../../src/history/history.ts'
+import { labelSelector, type Reading } from '../../src/history/reading.ts'
+import type { Labels } from '../../src/model/labels.ts'
+import { packLabels } from '../../src/model/packed-labels.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { Budget } from '../../src/promql/engine.ts'
+import { LiveMemory } from '../../src/promql/memory.ts'
+import { runHistoryLeaf } from './leaves.ts'
+import type { HistoryLeavesRequest, LeafResponse, LocalStorage, SeriesRequest, SeriesResponse } from './protocol.ts'
+
+/** After this much work, a query lets responses of the bucket, cancellations and other queries in. */
+const sliceMs = 20
+
+/** The main thread cancels the call when the query's time is up. */
+export function readLeaves(
+  history: Pick<History, 'read'>,
+  request: HistoryLeavesRequest,
+  { storage, clock, memory }: Readonly<{ storage: LocalStorage; clock: Clock; memory: ThreadMemory }>,
+  signal: Cancellation,
+): Promise<LeafResponse[]> {
+  const { limits, resolution } = request
+  let resumedMs = clock.monotonicMs()
+  const pause = async (): Promise<void> => {
+    await clock.sleep(0)
+    resumedMs = clock.monotonicMs()
+  }
+  const account = memory.open(request.reservation)
+  const work = async (reading: Reading): Promise<LeafResponse[]> => {
+    const isSliceOver = (): boolean => clock.monotonicMs() - resumedMs > sliceMs
+    const budget = new Budget({ ...limits, memory: account, isCanceled: () => signal.aborted, pause: isSliceOver })
+    const deps = { reading, storage, budget, resolution, pause, kept: new LiveMemory() }
+    const responses: LeafResponse[] = []
+    for (const leaf of request.leaves) responses.push(await runHistoryLeaf(leaf, deps))
+    return responses
+  }
+  return history.read(request, signal, work).finally(() => account.close())
+}
+
+export async function readSeries(reading: Reading, request: SeriesRequest): Promise<SeriesResponse> {
+  const series: Labels[] = []
+  const missing = reading.unlisted(request)
+  const sources = reading.listedSources(request)
+  for (const matchers of request.matchers) {
+    const selector = labelSelector(matchers, request)
+    const selection = await reading.select(selector, sources)
+    appendAll(series, selection.labels())
+    appendAll(missing, reading.missing(selector, selection.parts, sources))
+  }
+  return { series: packLabels(series), missing }
+}

@@ -1,0 +1,48 @@
+// Samples of one series, some of which may be downsampled points.
+import { growTo } from '../base/grow-column.ts'
+import { SampleColumns } from '../model/samples.ts'
+
+export class Points {
+  columns = new SampleColumns()
+  /** For each sample, the resolution of its block in ms, 0 for raw samples; null if all are raw. */
+  resolutions: Float64Array | null = null
+  #spare = new Float64Array(0)
+
+  clear(): void {
+    this.columns.clear()
+    this.resolutions = null
+  }
+
+  /** Sets the resolution of the samples [from, to). Until then, it is 0. */
+  setResolution(from: number, to: number, resolutionMs: number): void {
+    const capacity = this.columns.times.length
+    if (this.resolutions === null && resolutionMs === 0) return
+    if (this.resolutions === null) this.#spare.fill(0)
+    if (this.#spare.length < capacity) this.#spare = growTo(this.#spare, capacity)
+    this.resolutions = this.#spare.fill(resolutionMs, from, to)
+  }
+
+  /** Appends the samples [from, to) of other points, bit for bit. */
+  append({ columns: source, resolutions }: Points, from: number, to: number): void {
+    const { columns } = this
+    const at = columns.length
+    columns.reserve(to - from)
+    if (source.histograms === null && columns.histograms === null && source.startTimes === null && columns.startTimes === null) {
+      columns.times.set(source.times.subarray(from, to), at)
+      columns.length += to - from
+    } else for (let i = from; i < to; i++) columns.push(source.times[i]!, 0, source.histograms?.[i] ?? null, source.startTimes?.[i] ?? 0)
+    columns.bits.set(source.bits.subarray(from * 2, to * 2), at * 2)
+    if (source.weights !== null) for (let i = from; i < to; i++) columns.weigh(at + i - from, source.weights[i]!)
+    if (resolutions === null) this.setResolution(at, columns.length, 0)
+    else
+      for (let i = from, end = from; i < to; i = end) {
+        while (end < to && resolutions[end] === resolutions[i]) end++
+        this.setResolution(at + i - from, at + end - from, resolutions[i]!)
+      }
+  }
+}
+
+/** The last millisecond before the window of a downsampled point. */
+export function beforeWindow(timeMs: number, resolutionMs: number): number {
+  return Math.floor(timeMs / resolutionMs) * resolutionMs - 1
+}

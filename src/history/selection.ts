@@ -1,0 +1,196 @@
+// The series that a selector finds in a bucket. Their labels are listed first. Their samples then come in batches, so that a query holds
+// the chunks of two batches and the samples of one series, however many it reads.
+//
+//   all parts of blocks ─ index ─▶ series, by labels ─▶ batch: chunks of all parts, and local samples ─▶ one series after the other
+//                                                       the next batch is fetched meanwhile
+import type { Cancellation } from '../base/cancel.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { compareLabels, labelsKey, type Labels } from '../model/labels.ts'
+import type { CompiledMatcher } from '../model/matching.ts'
+import type { SampleColumns, SeriesSet } from '../model/samples.ts'
+import type { FetchedChunks } from './blocks/chunks.ts'
+import type { RemoteBlock } from './blocks/reader.ts'
+import type { BlockPart } from './cover.ts'
+import { inParallel } from './in-parallel.ts'
+import { SeriesSamples, type Piece, type SampleUse } from './series-samples.ts'
+import { withAdded, type Source } from './sources.ts'
+
+/** What a selector reads of one block. */
+export type SelectedPart = BlockPart & {
+  readonly source: Source
+  /** The source's rank among replicas; 0 is this server. */
+  readonly replica: number
+  readonly matchers: readonly CompiledMatcher[]
+  /** Why the part cannot be read; null so far. */
+  failure: PromhiveError | null
+}
+
+/** Samples in this server's storage, to be joined with those in the bucket. */
+export interface LocalSeries {
+  readonly labels: readonly Labels[]
+  /** How many series should be requested at once. */
+  readonly batchLength: number
+  /** For each of these series, a function that returns its samples, valid until the next call of such a function. */
+  samples(series: readonly Labels[]): Promise<readonly (() => SampleColumns | null)[]>
+}
+
+/** `entries` has two numbers for each part with this series: the index of the part, and the series' reference in its block. */
+type Series = { readonly labels: Labels; readonly entries: number[]; isLocal: boolean }
+
+const partsAtOnce = 32
+/** A batch has this many bytes of chunks for each part, so that requests are not too small, but within the following bounds. */
+const partBytes = 256 << 10
+const batchBytesMin = 4 << 20
+const batchBytesMax = 32 << 20
+const batchSeriesMax = 4_096
+/** Memory for a series and for each of its entries, besides the texts of its labels, which series share. */
+const seriesBytes = 400
+const entryBytes = 24
+
+export class Selection {
+  readonly parts: readonly SelectedPart[]
+  readonly #signal: Cancellation
+  readonly #series = new Map<string, Series>()
+  readonly #blocks: RemoteBlock[] = []
+
+  constructor(parts: readonly SelectedPart[], signal: Cancellation) {
+    this.parts = parts
+    this.#signal = signal
+  }
+
+  /** Lists the series of all parts. Those that cannot be read get a `failure`. */
+  async list(open: (part: SelectedPart) => Promise<RemoteBlock>): Promise<void> {
+    await this.#forParts(async (part, index) => {
+      const block = (this.#blocks[index] = await open(part))
+      const { added } = part.source
+      await block.select(part.matchers, part, this.#signal, (labels, ref) =>
+        this.#seriesOf(withAdded(labels, added)).entries.push(index, ref),
+      )
+    })
+  }
+
+  get length(): number {
+    return this.#series.size
+  }
+
+  /** About the memory that the list of series takes, and the chunks while they are read. */
+  get sizeBytes(): number {
+    let entries = 0
+    for (const series of this.#series.values()) entries += series.entries.length / 2
+    const storedBytes = this.parts.reduce((sum, { block }) => sum + block.segmentBytes.reduce((a, b) => a + b, 0), 0)
+    return this.length * seriesBytes + entries * entryBytes + Math.min(storedBytes, this.length === 0 ? 0 : this.#batchBytes * 3)
+  }
+
+  labels(): Labels[] {
+    return Array.from(this.#series.values(), ({ labels }) => labels)
+  }
+
+  has(labels: Labels): boolean {
+    return this.#series.has(labelsKey(labels))
+  }
+
+  /** All series with their samples, by labels. A batch is valid until the next one is requested. */
+  async *batches(use: SampleUse, local: LocalSeries | null = null): AsyncGenerator<SeriesSet> {
+    for (const labels of local?.labels ?? []) this.#seriesOf(labels).isLocal = true
+    const all = [...this.#series.values()].sort((a, b) => compareLabels(a.labels, b.labels))
+    const samples = new SeriesSamples(use)
+    const buffers = [0, 1].map(() => this.#blocks.map((block) => block.chunks()))
+    let taken = 0
+    const load = (turn: number): Promise<SeriesSet> | null => {
+      if (taken === all.length) return null
+      const pieces = this.#plan(all, taken, local?.batchLength ?? Infinity, buffers[turn % 2]!)
+      const loading = this.#load(all.slice(taken, (taken += pieces.length)), pieces, buffers[turn % 2]!, local, samples)
+      loading.catch(() => {}) // the caller may stop before it waits for this batch
+      return loading
+    }
+    for (let turn = 0, next = load(turn); next !== null;) {
+      const batch: SeriesSet = await next
+      next = load(++turn)
+      yield batch
+    }
+  }
+
+  get #batchBytes(): number {
+    return Math.max(batchBytesMin, Math.min(batchBytesMax, this.parts.length * partBytes))
+  }
+
+  #seriesOf(labels: Labels): Series {
+    const key = labelsKey(labels)
+    let series = this.#series.get(key)
+    if (series === undefined) this.#series.set(key, (series = { labels, entries: [], isLocal: false }))
+    return series
+  }
+
+  /** Notes the chunks of the series from `from` on, until they fill a batch. Returns the pieces of each of these series. */
+  #plan(all: readonly Series[], from: number, localsMax: number, buffers: readonly FetchedChunks[]): Piece[][] {
+    buffers.forEach((chunks) => chunks.clear())
+    const planned: Piece[][] = []
+    let [bytes, locals] = [0, 0]
+    for (let i = from; i < all.length && bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax; i++) {
+      const { entries, isLocal } = all[i]!
+      const pieces: Piece[] = []
+      for (let e = 0; e < entries.length; e += 2) {
+        const index = entries[e]!
+        const [part, chunks] = [this.parts[index]!, buffers[index]!]
+        if (part.failure !== null) continue
+        const { length: first, sizeBytes } = chunks
+        chunks.add(this.#blocks[index]!.entry(entries[e + 1]!), part)
+        bytes += chunks.sizeBytes - sizeBytes
+        pieces.push(pieceOf(part, chunks, first, chunks.length))
+      }
+      planned.push(pieces.sort((a, b) => a.replica - b.replica || a.part.startMs - b.part.startMs))
+      if (isLocal) locals++
+    }
+    return planned
+  }
+
+  async #load(
+    series: readonly Series[],
+    pieces: readonly Piece[][],
+    buffers: readonly FetchedChunks[],
+    local: LocalSeries | null,
+    samples: SeriesSamples,
+  ): Promise<SeriesSet> {
+    const locals = series.filter(({ isLocal }) => isLocal)
+    const [found] = await Promise.all([
+      locals.length === 0 ? [] : local!.samples(locals.map(({ labels }) => labels)),
+      this.#forParts((_, index) => buffers[index]!.load(this.#signal)),
+    ])
+    const localSamples = new Map(locals.map((one, i) => [one, found[i]!]))
+    return {
+      length: series.length,
+      labels: (index) => series[index]!.labels,
+      read: (index, into) => samples.read(pieces[index]!, localSamples.get(series[index]!)?.() ?? null, into),
+    }
+  }
+
+  #forParts(work: (part: SelectedPart, index: number) => Promise<void>): Promise<void> {
+    return inParallel([...this.parts.entries()], partsAtOnce, async ([index, part]) => {
+      if (part.failure === null) await work(part, index).catch((thrown: unknown) => noteFailure(part, thrown))
+    })
+  }
+}
+
+function pieceOf(part: SelectedPart, chunks: FetchedChunks, from: number, to: number): Piece {
+  return {
+    part,
+    replica: part.replica,
+    decode(aggregate, into) {
+      try {
+        if (part.failure === null) chunks.decode(from, to, part, aggregate, into)
+      } catch (thrown) {
+        const isDamage = thrown instanceof PromhiveError
+        noteFailure(
+          part,
+          isDamage ? new PromhiveError('STORAGE_CORRUPT', `block ${part.block.ulid} is damaged: ${messageOf(thrown)}`) : thrown,
+        )
+      }
+    },
+  }
+}
+
+/** Errors of the bucket and of a block make a part unreadable. Others end the query. */
+export function noteFailure(part: SelectedPart, thrown: unknown): void {
+  if (!(thrown instanceof PromhiveError) || thrown.code.startsWith('QUERY_')) throw thrown
+  part.failure ??= thrown
+}

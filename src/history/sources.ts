@@ -1,0 +1,99 @@
+// The servers that have blocks in a bucket, as a query sees them: which labels their series get, which of them are replicas of each other,
+// and which of their blocks a selector reads.
+import { largest, smallest } from '../base/extremes.ts'
+import { labelPairs, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
+import type { CompiledMatcher } from '../model/matching.ts'
+import type { DamagedBlock, HistoryBlock } from './blocks/description.ts'
+import { coverRange, overlap, type BlockPart, type TimeRange } from './cover.ts'
+
+export type HistoryIdentity = Readonly<{
+  /** This server's external labels. Its own history is shown without them, so that old and new samples are one series. */
+  externalLabels: Labels
+  /** Labels that distinguish servers which scrape the same targets. Their series are merged. */
+  replicaLabels: readonly string[]
+}>
+
+/** A server's external labels, and the time range of its blocks. */
+export type SourceExtent = TimeRange & Readonly<{ labels: Labels }>
+/** `own`: this server. `partner`: a replica of this server. `other`: any other server. */
+export type SourceKind = 'own' | 'partner' | 'other'
+export type SourceBlocks = SourceExtent & Readonly<{ blocks: readonly HistoryBlock[]; damaged: readonly DamagedBlock[] }>
+export type Source = SourceBlocks &
+  Readonly<{
+    kind: SourceKind
+    /** The external labels that its series are shown with. */
+    added: Labels
+    /** Its external labels without replica labels, which are equal for replicas of each other. */
+    group: Labels
+  }>
+
+/** Groups blocks by server. A damaged block is left out if other blocks have all its samples, in whatever resolution. */
+export function blocksBySource(blocks: readonly HistoryBlock[], damaged: readonly DamagedBlock[]): SourceBlocks[] {
+  const good = Map.groupBy(blocks, ({ labels }) => labels)
+  const bad = Map.groupBy(damaged, ({ block }) => block.labels)
+  return Array.from(new Set([...good.keys(), ...bad.keys()]), (labels) => {
+    const readable = good.get(labels) ?? []
+    const lost = bad.has(labels) ? notReplaced(bad.get(labels)!, readable) : []
+    const all = [...readable, ...lost.map(({ block }) => block)]
+    const [startMs, endMs] = [smallest(all.map(({ minTime }) => minTime)), largest(all.map(({ maxTime }) => maxTime - 1))]
+    return { labels, startMs, endMs, blocks: readable, damaged: lost }
+  })
+}
+
+function notReplaced(damaged: readonly DamagedBlock[], readable: readonly HistoryBlock[]): DamagedBlock[] {
+  const present = new Set(readable.flatMap(({ sources }) => [...sources]))
+  return damaged.filter(({ block: { sources } }) => sources.length === 0 || !sources.every((source) => present.has(source)))
+}
+
+export function kindOf(labels: Labels, { externalLabels, replicaLabels }: HistoryIdentity): SourceKind {
+  if (labelsKey(labels) === labelsKey(externalLabels)) return 'own'
+  const replicas = new Set(replicaLabels)
+  return labelsKey(withoutLabels(labels, replicas)) === labelsKey(withoutLabels(externalLabels, replicas)) ? 'partner' : 'other'
+}
+
+/** In the order in which replicas are preferred: this server, then the others by their labels. */
+export function sourcesOf(all: readonly SourceBlocks[], identity: HistoryIdentity): Source[] {
+  const replicas = new Set(identity.replicaLabels)
+  const sources = all.map((source): Source => {
+    const kind = kindOf(source.labels, identity)
+    const shown = withoutLabels(source.labels, replicas)
+    return { ...source, kind, added: kind === 'other' ? shown : [], group: shown }
+  })
+  const rank = ({ kind, labels }: Source): string => (kind === 'own' ? '' : labelsKey(labels))
+  return sources.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
+}
+
+/** The matchers that remain for the index of a source's blocks; null if its external labels rule out all its series. */
+export function matchersFor({ kind, labels, group }: Source, matchers: readonly CompiledMatcher[]): CompiledMatcher[] | null {
+  if (kind === 'own') return [...matchers]
+  const left: CompiledMatcher[] = []
+  for (const matcher of matchers) {
+    const value = labelValue(labels, matcher.name)
+    // A partner's series are shown as this server's, without external labels. Its replica label can still select it.
+    const isExternal = value !== '' && (kind === 'other' || (labelValue(group, matcher.name) === '' && matcher.matches(value)))
+    if (!isExternal) left.push(matcher)
+    else if (!matcher.matches(value)) return null
+  }
+  return left
+}
+
+/** Labels of the source win over those of the series, as in Thanos. */
+export function withAdded(labels: Labels, added: Labels): Labels {
+  return added.length === 0 ? labels : labelsFrom(new Map([...labelPairs(labels), ...labelPairs(added)]))
+}
+
+/**
+ * The parts of blocks that cover a range, and around it the downsampled points whose windows reach into the range.
+ * @param untilMs nothing after this time is read.
+ */
+export function partsAround(blocks: readonly HistoryBlock[], range: TimeRange, untilMs: number, resolutionMaxMs: number): BlockPart[] {
+  const cover = (marginMs: number): BlockPart[] =>
+    coverRange(blocks, { startMs: range.startMs - marginMs, endMs: Math.min(range.endMs + marginMs, untilMs) }, resolutionMaxMs)
+  const parts = cover(0)
+  const coarsestMs = largest(parts.map(({ block }) => block.resolutionMs))
+  if (coarsestMs <= 0) return parts
+  return cover(coarsestMs * 2).flatMap((part) => {
+    const kept = part.block.resolutionMs > 0 ? part : overlap(part, range)
+    return kept === null ? [] : [{ ...part, ...kept }]
+  })
+}

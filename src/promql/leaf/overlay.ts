@@ -1,0 +1,82 @@
+// Combines results of a leaf that have the same series but different steps, as those of the storage and of a bucket do.
+import { labelsKey } from '../../model/labels.ts'
+import { absent, rowHasSamples, type Vector } from '../vector.ts'
+import type { LeafResult } from './leaf.ts'
+
+/**
+ * Replaces the steps that are marked with 1 in `results` by `others`, which have no other steps of the same series.
+ * Returns results of which no two have the same series, as `mergeLeafResults` needs them. Changes its arguments.
+ */
+export function overlaid(results: readonly LeafResult[], steps: Uint8Array, others: readonly LeafResult[]): LeafResult[] {
+  const all = [...results, ...others]
+  if (!steps.includes(1)) return all
+  for (const result of results) clearSteps(result, steps)
+  joinRows(all.flatMap(({ vector }) => vector ?? []))
+  for (const i of all[0]!.kept.keys()) joinRows(all.flatMap(({ kept }) => kept[i] ?? []))
+  return all
+}
+
+/** Removes the steps that are marked with 1 from a result. */
+export function clearSteps(result: LeafResult, marked: Uint8Array): void {
+  const steps = marked.length
+  const clear = (cells: Uint8Array | Float64Array, rows: number): void => {
+    for (let base = 0; base < rows * steps; base += steps) for (let k = 0; k < steps; k++) if (marked[k] === 1) cells[base + k] = 0
+  }
+  clear(result.stats.samples, 1)
+  clear(result.stats.read, 1)
+  if (result.raw !== null && marked[0] === 1) result.raw = []
+  for (const part of result.parts) if (part !== null) clear(part.state, part.labels.length)
+  for (const vector of [result.vector, ...result.kept]) {
+    if (vector === null) continue
+    clear(vector.presence, vector.length)
+    for (const row of vector.histograms ?? [])
+      if (row !== null) for (let k = 0; k < row.length; k++) if (marked[k] === 1) row[k] = undefined
+    removeEmptyRows(vector)
+  }
+}
+
+/** Moves the samples of each series to its first row in any of the vectors. */
+function joinRows(vectors: readonly Vector[]): void {
+  const firsts = new Map<string, readonly [Vector, number]>()
+  for (const vector of vectors) {
+    for (let row = 0; row < vector.length; row++) {
+      const key = labelsKey(vector.labels[row]!)
+      const first = firsts.get(key)
+      if (first === undefined) firsts.set(key, [vector, row])
+      else moveRow(vector, row, ...first)
+    }
+  }
+  for (const vector of vectors) removeEmptyRows(vector)
+}
+
+function moveRow(from: Vector, fromRow: number, to: Vector, toRow: number): void {
+  const { steps } = from
+  for (let k = 0; k < steps; k++) {
+    const [source, target] = [fromRow * steps + k, toRow * steps + k]
+    if (from.presence[source] === absent) continue
+    to.values[target] = from.values[source]!
+    to.presence[target] = from.presence[source]!
+    from.presence[source] = absent
+    const histogram = from.histograms?.[fromRow]?.[k]
+    if (histogram === undefined) continue
+    to.histograms ??= Array.from({ length: to.length }, () => null)
+    ;(to.histograms[toRow] ??= [])[k] = histogram
+  }
+}
+
+function removeEmptyRows(vector: Vector): void {
+  const { steps, values, presence, dropNames } = vector
+  const rows = Array.from({ length: vector.length }, (_, row) => row).filter((row) => rowHasSamples(presence, row * steps, steps))
+  if (rows.length === vector.length) return
+  rows.forEach((row, i) => {
+    values.copyWithin(i * steps, row * steps, (row + 1) * steps)
+    presence.copyWithin(i * steps, row * steps, (row + 1) * steps)
+    if (dropNames !== null) dropNames[i] = dropNames[row]!
+  })
+  presence.fill(absent, rows.length * steps)
+  const kept = <T>(list: readonly T[]): T[] => rows.map((row) => list[row]!)
+  vector.length = rows.length
+  vector.labels = kept(vector.labels)
+  vector.createdUs &&= kept(vector.createdUs)
+  vector.histograms &&= kept(vector.histograms)
+}

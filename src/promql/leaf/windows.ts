@@ -1,0 +1,70 @@
+// The time that each step of a leaf reads, and how far a source's samples cover these windows. A server of a pair uses this to find the
+// steps for which it was down, so that its partner's samples are fetched only for those.
+import type { SampleColumns, SeriesSource } from '../../model/samples.ts'
+import { isStaleAt } from '../../model/staleness.ts'
+import type { Leaf } from './leaf.ts'
+
+/** The steps [from, to) whose windows overlap a closed range of time. */
+export function stepsReading(leaf: Leaf, startMs: number, endMs: number): [from: number, to: number] {
+  const { steps, stepMs } = leaf.grid
+  if (startMs > endMs || startMs > leaf.endMs || endMs < leaf.startMs) return [0, 0]
+  if (leaf.fixedMs !== null || steps === 1) return [0, steps]
+  const from = steps - 1 - Math.floor((leaf.endMs - startMs) / stepMs)
+  const to = Math.floor((endMs - leaf.startMs) / stepMs) + 1
+  return [Math.max(0, from), Math.min(steps, to)]
+}
+
+/** The closed range of time that the steps [from, to) read. */
+export function rangeOfSteps(leaf: Leaf, from: number, to: number): Readonly<{ startMs: number; endMs: number }> {
+  const stepMs = leaf.fixedMs === null ? leaf.grid.stepMs : 0
+  return { startMs: leaf.startMs + from * stepMs, endMs: leaf.endMs - (leaf.grid.steps - to) * stepMs }
+}
+
+/** Flags of a step: some series has samples throughout its window; some series has a gap in it. */
+const [spanned, interrupted] = [1, 2]
+/** A distance of more than this many scrape intervals is a gap. */
+const gapIntervals = 1.5
+/** Assumed for a series with a single sample. */
+const intervalMsDefault = 60_000
+
+/** Returns a source that notes the flags of each step in `coverage`, while a leaf reads it. */
+export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8Array): SeriesSource {
+  return {
+    select(query) {
+      const set = source.select({ ...query, countsOnly: false })
+      const read = (index: number, into: SampleColumns): void => {
+        set.read(index, into)
+        if (into.length > 0) noteCoverage(leaf, into, coverage)
+      }
+      const { length, isInCreationOrder = false } = set
+      return { length, isInCreationOrder, labels: (index) => set.labels(index), createdUs: (index) => set.createdUs?.(index) ?? null, read }
+    },
+  }
+}
+
+/** Marks with 1 the steps that may lack samples. @param coverages those of all sources that hold a part of the series. */
+export function incompleteSteps(coverages: readonly Uint8Array[], steps: number): Uint8Array {
+  return new Uint8Array(steps).map((_, k) => Number(coverages.reduce((flags, coverage) => flags | coverage[k]!, 0) !== spanned))
+}
+
+function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns, coverage: Uint8Array): void {
+  const mark = (flag: number, from: number, to: number): void => {
+    for (let k = from; k < to; k++) coverage[k]! |= flag
+  }
+  const distanceAt = (i: number): number => (i > 0 && i < length ? times[i]! - times[i - 1]! : Infinity)
+  let last = -1
+  for (let i = 0; i < length; i++) {
+    if (values[i] !== values[i] && isStaleAt(bits, i)) continue
+    if (last >= 0 && (last < i - 1 || distanceAt(i) > Math.min(distanceAt(i - 1), distanceAt(i + 1)) * gapIntervals))
+      mark(interrupted, ...stepsReading(leaf, times[last]! + 1, times[i]! - 1))
+    last = i
+  }
+  if (last < 0) return
+  const marginMs = gapIntervals * (length === 1 ? intervalMsDefault : Math.min(distanceAt(1), distanceAt(length - 1)))
+  const { steps } = leaf.grid
+  // A selector needs only the newest sample of its window
+  const from =
+    leaf.work.kind === 'lookback' ? stepsReading(leaf, times[0]!, Infinity)[0] : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
+  const [late, end] = stepsReading(leaf, times[last]! + (last < length - 1 ? 1 : marginMs), Infinity)
+  mark(spanned, from, late < end ? late : steps)
+}
