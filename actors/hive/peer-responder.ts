@@ -47,8 +47,8 @@ const askable = new Map<string, Operation<unknown, unknown>>(
     operations.scopedCardinality, operations.queriedMetrics,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
-/** The other node holds memory while an operation waits here, and this node's queries may be waiting there. So the wait is short. */
-const memoryWaitMs = 2_000
+/** After this wait for memory, the other node releases what it holds for the query meanwhile, and tries again. */
+const memoryWaitMs = 15_000
 /** Smaller responses are sent at once, and need not keep their memory reserved. */
 const heldBytesMin = 1 << 20
 
@@ -124,11 +124,18 @@ export class PeerResponder {
 
   /** Runs an operation within this node's memory for queries. @param signal must also fire when the response has been sent. */
   #runOperation(request: Extract<PeerRequest, { kind: 'ask' }>, signal: Cancellation): Promise<unknown> {
-    const { own, workers } = this.#deps
+    const { own, workers, clock } = this.#deps
     const operation = askable.get(request.operation)
     if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
-    const priority = request.isForRule === true ? priorities.rule : priorities.peer
-    const demand = { priority, signal, timeoutMs: memoryWaitMs, advice: 'select fewer series, use a larger step or a shorter range' }
+    const { isOfRule, arrivedMs } = request.query ?? { isOfRule: false, arrivedMs: clock.nowMs() }
+    const priority = isOfRule ? priorities.rule : priorities.client
+    const demand = {
+      priority,
+      arrivedElsewhereMs: arrivedMs,
+      signal,
+      timeoutMs: memoryWaitMs,
+      advice: 'select fewer series, use a larger step or a shorter range',
+    }
     return workers.queryMemory.run(demand, async (reservation) => {
       const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
       // For the responses, their message, and the smaller buffers that it outgrows

@@ -67,7 +67,9 @@ export class Peers {
     const unwait = this.#whileReached(peer, cancel)
     const reservation = reservationOf(signal)
     const into = reservation === null ? undefined : new ReservedBody(reservation, responseExpansion)
-    const sent = request.kind === 'ask' && reservation?.priority === priorities.rule ? { ...request, isForRule: true } : request
+    const rank = reservation?.rank
+    const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
+    const sent = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
     let response: HttpResponse
     try {
       response = await this.#send(peer, sent, timeoutMs, stop, into)

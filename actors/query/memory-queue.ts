@@ -5,16 +5,21 @@
 //
 // Most queries need one attempt. Large ones fail early, because leaves reserve for all their series before they read them. Waiting queries
 // get memory by priority, then by arrival. A waiting rule also makes large queries of clients start again.
+//
+// In a hive, a query holds memory on its own node while its parts wait on others, so queries of two nodes could wait for each other. While
+// such a part waits, the first in the queue therefore restarts queries that arrived after it (wound-wait): the oldest always proceeds.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
 import { priorities, slotsMax, type MemoryPool, type Priority } from '../../src/base/query-memory/pool.ts'
-import { Reservation } from '../../src/base/query-memory/reservation.ts'
+import { Reservation, type Rank } from '../../src/base/query-memory/reservation.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
 export type MemoryDemand = Readonly<{
   priority: Priority
+  /** Set for a part of a query that another node runs: the wall time at which the query arrived there. */
+  arrivedElsewhereMs?: number
   signal: Cancellation
   /** How long the query may wait, over all its attempts. */
   timeoutMs: number
@@ -24,7 +29,7 @@ export type MemoryDemand = Readonly<{
 
 export type QueryMemoryStatus = Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
 
-type Waiter = Readonly<{ priority: Priority; arrival: number; bytes: number; admit: (reservation: Reservation) => void }>
+type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (reservation: Reservation) => void }>
 
 /** While queries wait, the queue is checked this often, because the limit changes with the heads and clients may become slow. */
 const checkMs = 500
@@ -40,7 +45,7 @@ export class MemoryQueue {
   /** In the order in which they get memory. */
   readonly #waiting: Waiter[] = []
   #isCheckDue = false
-  #arrivals = 0
+  #lastArrivedMs = -Infinity
   #waits = 0
   #refusals = 0
 
@@ -56,9 +61,9 @@ export class MemoryQueue {
    */
   async run<T>(demand: MemoryDemand, work: (reservation: Reservation) => Promise<T>): Promise<T> {
     const { priority, signal } = demand
-    const arrival = this.#arrivals++
+    const rank = { priority, arrivedMs: demand.arrivedElsewhereMs ?? this.#arrival() }
     const deadlineMs = this.#clock.monotonicMs() + demand.timeoutMs
-    let reservation = this.#open(priority, 0) ?? (await this.#wait(demand, arrival, 0, deadlineMs))
+    let reservation = this.#open(rank, 0) ?? (await this.#wait(demand, rank, 0, deadlineMs))
     for (;;) {
       const attempt = reservation
       const release = attempt.retain()
@@ -75,7 +80,7 @@ export class MemoryQueue {
         if (signal.aborted || (wanted === 0 && !attempt.isRestarted)) throw thrown
         if (wanted > this.pool.limitOf(priority)) throw this.#refusal(demand, wanted)
         // Queues before it releases its memory, so that later queries do not take it
-        next = this.#wait(demand, arrival, Math.max(wanted * growth, this.pool.grantedBytes(attempt.slot)), deadlineMs)
+        next = this.#wait(demand, rank, Math.max(wanted * growth, this.pool.grantedBytes(attempt.slot)), deadlineMs)
       } finally {
         signal.removeEventListener('abort', cancel)
         release()
@@ -94,12 +99,19 @@ export class MemoryQueue {
     return { limitBytes, reservedBytes, waiting: this.#waiting.length, waits: this.#waits, refusals: this.#refusals }
   }
 
-  #open(priority: Priority, bytes: number): Reservation | null {
+  /** The wall time, with a fraction that orders the arrivals within one millisecond. */
+  #arrival(): number {
+    const nowMs = this.#clock.nowMs()
+    return (this.#lastArrivedMs = Math.floor(this.#lastArrivedMs) === Math.floor(nowMs) ? this.#lastArrivedMs + 0.001 : nowMs)
+  }
+
+  #open(rank: Rank, bytes: number): Reservation | null {
+    const { priority } = rank
     const slot = this.#freeSlots.at(-1)
     // The limit may have shrunk since the size was chosen
     if (slot === undefined || !this.pool.open(slot, priority, Math.min(bytes, this.pool.limitOf(priority)))) return null
     this.#freeSlots.pop()
-    const reservation = new Reservation(this.#thread, slot, priority, () => {
+    const reservation = new Reservation(this.#thread, slot, rank, () => {
       this.#running.delete(reservation)
       this.#thread.limitGarbage()
       this.pool.close(slot)
@@ -110,7 +122,7 @@ export class MemoryQueue {
     return reservation
   }
 
-  #wait({ priority, signal, advice }: MemoryDemand, arrival: number, bytes: number, deadlineMs: number): Promise<Reservation> {
+  #wait({ arrivedElsewhereMs, signal, advice }: MemoryDemand, rank: Rank, bytes: number, deadlineMs: number): Promise<Reservation> {
     this.#waits++
     return new Promise((resolve, reject) => {
       const leave = (): void => {
@@ -133,47 +145,50 @@ export class MemoryQueue {
         leave()
         resolve(reservation)
       }
-      const waiter: Waiter = { priority, arrival, bytes, admit }
+      const waiter: Waiter = { rank, isPart: arrivedElsewhereMs !== undefined, bytes, admit }
       signal.addEventListener('abort', canceled, { once: true })
       this.#waiting.push(waiter)
-      this.#waiting.sort((a, b) => a.priority - b.priority || a.arrival - b.arrival)
+      this.#waiting.sort((a, b) => compareRanks(a.rank, b.rank))
       this.#admit()
     })
   }
 
   /** Grants memory to waiting queries in their order. Only small ones may pass a query that has to go on waiting. */
-  #admit(): void {
+  #admit(isCheck = false): void {
     let isBlocked = false
     for (const waiter of this.#waiting.slice()) {
       if (isBlocked && !this.pool.isSmall(waiter.bytes)) continue
-      const reservation = this.#open(waiter.priority, waiter.bytes)
+      const reservation = this.#open(waiter.rank, waiter.bytes)
       if (reservation === null) isBlocked = true
       else waiter.admit(reservation)
     }
     const first = this.#waiting[0]
     this.pool.setWaiting(first !== undefined)
     if (first === undefined) return
-    if (first.priority === priorities.rule) this.#preempt(first.bytes)
+    if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart)) this.#preempt(first, isCheck)
     if (this.#isCheckDue) return
     this.#isCheckDue = true
     this.#clock.after(checkMs, () => {
       this.#isCheckDue = false
-      const isUrgent = this.#waiting[0]?.priority === priorities.rule
+      const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
       if (this.#waiting.length > 0) for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
-      this.#admit()
+      this.#admit(true)
     })
   }
 
-  /** Restarts the largest running queries of clients, until that frees enough for a rule. */
-  #preempt(bytes: number): void {
+  /**
+   * Restarts the largest running queries that rank after a waiting one, until that frees enough for it.
+   * @param hasWaited whether small ones are restarted too. Most of them end within moments by themselves.
+   */
+  #preempt({ rank, bytes }: Waiter, hasWaited: boolean): void {
     const sizeOf = ({ slot }: Reservation): number => this.pool.grantedBytes(slot)
-    const { limitBytes, reservedBytes } = this.pool
     const running = Array.from(this.#running)
-    let missing = Math.min(bytes, limitBytes) - (limitBytes - reservedBytes)
+    const limitBytes = this.pool.limitOf(rank.priority)
+    let missing = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
     for (const reservation of running) if (reservation.aborted) missing -= sizeOf(reservation)
-    const others = running.filter(({ priority, hold, aborted }) => priority !== priorities.rule && hold === null && !aborted)
-    for (const reservation of others.sort((a, b) => sizeOf(b) - sizeOf(a))) {
-      if (missing <= 0 || this.pool.isSmall(sizeOf(reservation))) return
+    const later = running.filter((one) => compareRanks(one.rank, rank) > 0 && one.hold === null && !one.aborted && sizeOf(one) > 0)
+    for (const reservation of later.sort((a, b) => sizeOf(b) - sizeOf(a))) {
+      if (missing <= 0 || (!hasWaited && this.pool.isSmall(sizeOf(reservation)))) return
       missing -= sizeOf(reservation)
       reservation.restart()
     }
@@ -188,6 +203,10 @@ export class MemoryQueue {
       limitBytes,
     })
   }
+}
+
+function compareRanks(a: Rank, b: Rank): number {
+  return a.priority - b.priority || a.arrivedMs - b.arrivedMs
 }
 
 export function queryMemoryMetrics({ limitBytes, reservedBytes, waiting, waits, refusals }: QueryMemoryStatus): MetricFamily[] {

@@ -28,8 +28,11 @@ export type PeerRequest =
       isPatient: boolean
       /** A partial replica may respond, because no in-sync replica does. */
       isPartial?: boolean
-      /** The operation is for a rule, and gets memory before those for clients. */
-      isForRule?: boolean
+      /**
+       * The query that this operation is a part of: whether it is a rule's, and the wall time of its arrival.
+       * Decides who gets memory first.
+       */
+      query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
     }>
   | HintRequest
   /** An admin command for the whole hive, which each node runs on its own data. */

@@ -86,8 +86,12 @@ async function healthyScrapes(server, fromMs, toMs) {
 
 /** What the cardinality page shows: the two metrics that grew most, each with the label that has the most values. */
 async function causes(server) {
-  const growth = async (selector) =>
-    (await (await fetch(`${server.url}/api/promhive/cardinality/growth?${new URLSearchParams({ 'match[]': selector })}`)).json()).data
+  const growth = async (selector) => {
+    const response = await fetch(`${server.url}/api/promhive/cardinality/growth?${new URLSearchParams({ 'match[]': selector })}`)
+    const { data, error } = await response.json()
+    if (error !== undefined) throw new Error(error)
+    return data
+  }
   const metrics = (await growth('')).seriesByMetricName.slice(0, 2).map(({ name }) => name)
   return (await Promise.all(metrics.map(async (name) => `${name}{${(await growth(name)).cause.label}}`))).sort((a, b) => a.localeCompare(b))
 }
@@ -132,10 +136,12 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
     await sleep(200)
   }
   const endMs = Date.now()
+  const pageStartMs = Date.now()
   const named = shape === 'prometheus' ? null : await orFailure(causes(servers.at(-1)))
-  const series = await orFailure(servers[0].api('status/tsdb').then(({ headStats }) => headStats.numSeries))
+  const pageMs = Date.now() - pageStartMs
   stop.abort()
   await Promise.all(load)
+  const series = await orFailure(servers[0].api('status/tsdb').then(({ headStats }) => headStats.numSeries))
 
   check('seconds under load', Math.floor((endMs - startMs) / 1000), expect.toSatisfy((seconds) => seconds >= loadMs / 1000)) // prettier-ignore
   checkMemory('under load', servers)
@@ -150,7 +156,7 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   check('series of the healthy job after it doubled', await orFailure(servers[0].value('count(steady)')), 200)
   const alertMs = state.alertedMs === null ? null : state.alertedMs - brokenMs
   check(`ms until its alert with for: 10s, at most ${alertMsMax}`, alertMs, expect.toSatisfy((ms) => ms >= holdMs && ms <= alertMsMax)) // prettier-ignore
-  if (named !== null) check('the page names', named, ['requests_total{user_id}', 'session_seconds{session_id}'])
+  if (named !== null) check(`the page names, after ${pageMs} ms`, named, ['requests_total{user_id}', 'session_seconds{session_id}'])
 
   // The target goes on inventing series during the start
   await Promise.all(servers.map(async ({ process }) => process.ended || process.stop('SIGKILL')))

@@ -8,8 +8,8 @@
 // waits while it holds memory, so queries cannot deadlock.
 import type { MemoryBudget } from '../memory-budget.ts'
 
-/** The order in which waiting queries get memory. `peer`: a part of a client's query that another node of the hive is running. */
-export const priorities = { rule: 0, peer: 1, client: 2 } as const
+/** The order in which waiting queries get memory. */
+export const priorities = { rule: 0, client: 1 } as const
 export type Priority = (typeof priorities)[keyof typeof priorities]
 
 /** What a thread needs to open the pool. */
@@ -23,8 +23,10 @@ const [granted, used, wanted, priority, slotCells] = [0, 1, 2, 3, 4]
 /** The limit if there is none; sums of two such sizes fit into a cell. */
 const kibMax = 2 ** 30 - 1
 
+/** The share of the pool that one query of a client may have. The next is larger, so that it need not wait until no other one runs. */
+const singleShare = 0.8
 /** The shares of the pool that large and small queries of clients may fill. The rest is kept for rules. */
-const largeShare = 0.8
+const largeShare = 0.85
 const smallShare = 0.9
 /** A query of up to this share of the pool is small, and does not queue behind large ones. */
 const smallSize = 1 / 32
@@ -52,7 +54,7 @@ export class MemoryPool {
 
   /** The most that one query can get. */
   limitOf(of: Priority): number {
-    return Math.floor((this.limitBytes * (of === priorities.rule ? 1 : largeShare)) / 1024) * 1024
+    return Math.floor((this.limitBytes * (of === priorities.rule ? 1 : singleShare)) / 1024) * 1024
   }
 
   get reservedBytes(): number {
@@ -134,7 +136,7 @@ export class MemoryPool {
   #grant(slot: number, kib: number, slotKib: number): boolean {
     const cells = this.#cells
     const limitKib = (this.limitBytes / 1024) * (this.isOfRule(slot) ? 1 : this.isSmall(slotKib * 1024) ? smallShare : largeShare)
-    if (kib > limitKib) return false
+    if (slotKib * 1024 > this.limitOf(this.isOfRule(slot) ? priorities.rule : priorities.client)) return false
     if (Atomics.add(cells, totalCell, kib) + kib > limitKib) {
       Atomics.sub(cells, totalCell, kib)
       return false

@@ -12,10 +12,13 @@ export interface ResponseHold {
   onPressure: ((isUrgent: boolean) => void) | null
 }
 
+/** Orders queries in the same way on all nodes of a hive: by priority, then by the wall time of their arrival at the first node. */
+export type Rank = Readonly<{ priority: Priority; arrivedMs: number }>
+
 export class Reservation extends Cancel {
   /** The slot in the pool, by which other threads charge their memory to this query. */
   readonly slot: number
-  readonly priority: Priority
+  readonly rank: Rank
   /** Set once the query has its result, and only sends it. */
   hold: ResponseHold | null = null
   /** Whether the attempt was cancelled in order to be repeated. */
@@ -26,10 +29,10 @@ export class Reservation extends Cancel {
   #holders = 0
 
   /** @param onFree called when the last holder has released the reservation. */
-  constructor(thread: ThreadMemory, slot: number, priority: Priority, onFree: () => void) {
+  constructor(thread: ThreadMemory, slot: number, rank: Rank, onFree: () => void) {
     super()
     this.slot = slot
-    this.priority = priority
+    this.rank = rank
     this.#thread = thread
     this.#account = thread.open(slot)
     this.#onFree = onFree

@@ -16,9 +16,9 @@ function rig(headBytes = 0) {
   const collections = { count: 0 }
   const queue = new MemoryQueue(new ThreadMemory(pool, () => collections.count++), clock)
   /** Starts a query that reserves memory, and keeps it until `finish` is called. */
-  const start = async (mib, kind = 'client') => {
+  const start = async (mib, kind = 'client', more = {}) => {
     const query = { state: 'waiting', signal: new Cancel(), finish: async () => {} }
-    const demand = { priority: priorities[kind], signal: query.signal, timeoutMs: 10_000, advice: 'ask for less' }
+    const demand = { priority: priorities[kind], signal: query.signal, timeoutMs: 10_000, advice: 'ask for less', ...more }
     const work = (reservation) =>
       new Promise((resolve, reject) => {
         reservation.reserve(mib * MiB)
@@ -67,6 +67,19 @@ it('a rule has memory that clients cannot take, and gets more by restarting thei
   expect(states(large, medium, larger)).toEqual(['waiting', 'running', 'running'])
   await Promise.all([rule.finish(), larger.finish()])
   expect(large.state).toBe('running')
+})
+
+it('a part of an older query of another node restarts later queries, and that of a later one waits', async () => {
+  const { start, clock } = rig()
+  await clock.advance(1_000)
+  const own = await start(60)
+  const later = await start(30, 'client', { arrivedElsewhereMs: 1_500 })
+  await clock.advance(1_000)
+  expect(states(own, later)).toEqual(['running', 'waiting'])
+  const older = await start(30, 'client', { arrivedElsewhereMs: 500 })
+  expect(states(own, later, older)).toEqual(['waiting', 'waiting', 'running'])
+  await older.finish()
+  expect(states(own, later)).toEqual(['running', 'waiting'])
 })
 
 it('a wait ends at the timeout with the sizes, or when the client disconnects', async () => {
