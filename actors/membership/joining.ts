@@ -143,8 +143,7 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
     isTooLate = known === null && options.setDataAside !== null && before === undefined && table.nodes.length > 0
     if (isTooLate) return null
     if (before !== undefined) number = before.number
-    if (before === undefined && table.nodes.length >= nodesMax)
-      throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${table.hive}: it has ${nodesMax} nodes, the most there may be`)
+    if (before === undefined || before.state === 'left') checkRoom(table, name, 'CONFIG_INVALID')
     if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
     const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && node.state !== 'left')
     const state = before?.state === 'draining' ? 'draining' : 'member'
@@ -166,6 +165,15 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
     }
   }, joinDeadlineMs)
   return isTooLate ? null : number
+}
+
+/** Throws if the hive cannot take one more member. Nodes that have left stay in the table, but do not count. */
+export function checkRoom({ nodes }: ClusterTable, name: string, code: 'CONFIG_INVALID' | 'BAD_REQUEST'): void {
+  if (nodes.filter(({ state }) => state !== 'left').length >= nodesMax)
+    throw new PromhiveError(
+      code,
+      `cannot add ${name} to the hive: it has ${nodesMax} nodes, the most there may be. Drain those that will not return`,
+    )
 }
 
 /** Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately. */

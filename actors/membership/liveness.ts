@@ -15,7 +15,9 @@ const clockOffMs = 10_000
 /** The message that a node sends to the others once per second. */
 export type Heartbeat = Readonly<{
   number: NodeId
-  /** Hash of the configuration in use: only nodes with the same one share work. */
+  /** Checksum of the configuration in use; '' if the node takes no work. Older versions omit the field. */
+  checksum?: string
+  /** Older versions send their checksum here, and share work only with nodes that send the same. So newer ones repeat theirs. */
   configuration: string
   /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
   unseen?: readonly string[]
@@ -96,10 +98,16 @@ export class Liveness {
   }
 
   configurationOf(node: NodeId): string | undefined {
-    return this.#heard.get(node)?.heartbeat.configuration
+    const heartbeat = this.#heard.get(node)?.heartbeat
+    return heartbeat?.checksum ?? heartbeat?.configuration
   }
 
-  unseenBy(node: NodeId): readonly string[] {
+  /** Whether a node runs a version that shares work only among nodes with the same configuration. */
+  sharesByChecksum(node: NodeId): boolean {
+    return this.#heard.has(node) && this.#heard.get(node)!.heartbeat.checksum === undefined
+  }
+
+  failingJobsOf(node: NodeId): readonly string[] {
     return this.#heard.get(node)?.heartbeat.unseen ?? []
   }
 

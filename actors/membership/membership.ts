@@ -1,23 +1,29 @@
 // The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
 // this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
-/** Says which targets and rule groups this node is responsible for. Their keys are hashed into slots, and each slot has one owner. */
+/** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {
-  /** The slot a target or a rule group falls into. */
-  slotOf(key: string): number
-  /** Whether this node owns a slot now. @param job of a target: if the owner's discovery fails for it, another node scrapes instead. */
-  isOwn(slot: number, job?: string): boolean
-  /** For a slot that this node has just taken over, the wall time since which its work was not done; Infinity if there was no gap. */
-  missedFromMs?(slot: number): number
-  /** Whether a slot is changing owner. Two nodes may then do the same work, and the samples that reach the log first are kept. */
-  isMoving?(slot: number): boolean
-  /** Calls the handler when this node gets or loses slots. Returns a function that unsubscribes. */
+  isOwn(item: WorkItem): boolean
+  /** For an item that this node has just taken over, the wall time since which it may not have been done; otherwise Infinity. */
+  missedFromMs?(item: WorkItem): number
+  /** Whether an item is changing owner. Two nodes may then write samples for the same time, and the first in the log are kept. */
+  isMoving?(item: WorkItem): boolean
+  /** Calls the handler when this node may have gained or lost items. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
 }
+
+/** The work that a node's configuration and service discovery give it, including the part that other nodes do. */
+export type KnownWork = Readonly<{
+  targets(): readonly WorkItem[]
+  groups(): readonly WorkItem[]
+  /** Scrape jobs for which service discovery is failing. */
+  failingJobs(): readonly string[]
+}>
 
 /**
  * The shard leader, which acknowledges records and answers queries: the first live node with an in-sync replica. If all such nodes are
@@ -61,10 +67,8 @@ export interface Membership {
   readonly steadyMs: number
   /** Adopts a table received from another node, if it is newer. */
   learn(table: ClusterTable): void
-  /** Sets the function that returns the amount of work in each slot, which the planner uses to balance the nodes. */
-  weighBy?(weights: () => readonly number[]): void
-  /** Sets the function that lists the scrape jobs for which this node's service discovery is failing. */
-  unseenBy?(jobs: () => readonly string[]): void
+  /** Sets the source of this node's targets and rule groups. */
+  offerWork?(work: KnownWork): void
   /** Announces that this node has stopped scraping and evaluating rules, so that others take over before its shutdown is complete. */
   endWork?(): void
   /** False once a node has been unresponsive for some seconds. The result is frozen while this node receives no heartbeats at all. */

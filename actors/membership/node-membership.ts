@@ -23,10 +23,20 @@ import { LifeCycle } from '../runtime/life-cycle.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
 import { scopedBus } from './scoped-bus.ts'
-import { hereSubject, join, randomHex, reachedBy, type MembershipOptions, type MembershipDependencies, type ReachedBy } from './joining.ts'
+import {
+  checkRoom,
+  hereSubject,
+  join,
+  randomHex,
+  reachedBy,
+  type MembershipOptions,
+  type MembershipDependencies,
+  type ReachedBy,
+} from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, type Heartbeat } from './liveness.ts'
-import { leaderOf, type Membership } from './membership.ts'
+import { Inventories } from './inventories.ts'
+import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
@@ -65,9 +75,9 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
-  #weights: () => readonly number[] = () => []
-  #unseen: () => readonly string[] = () => []
-  /** The result of `#there` when this node last recomputed its share of the work. */
+  #known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
+  readonly #inventories: Inventories
+  /** The result of `#there` when the handlers were last called. */
   #alive = ''
   /** The shards of which this node is the leader. */
   #ledShards: readonly number[] = []
@@ -95,12 +105,15 @@ export class NodeMembership implements Membership {
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
     localTable.refusal = () => this.fence?.why ?? null
     this.work = new OwnWork(number, deps.clock)
+    const items = () => [...this.#known.targets(), ...this.#known.groups()]
+    this.#inventories = new Inventories(number, this.bus, items, () => this.#assignWork())
     this.#lost = new LostTable(number, localTable, deps)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#endings = [
       this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
       localTable.onChange(() => this.#changed()),
+      this.#inventories.stop,
     ]
     localTable.watch()
     this.#changed()
@@ -233,35 +246,30 @@ export class NodeMembership implements Membership {
     return () => void this.#handlers.delete(handler)
   }
 
-  /** Sets the hash of the configuration in use. Only nodes with the same hash share work. */
-  configure(hash: string): void {
-    if (hash === this.#configuration) return
-    if (this.#configuration === '') this.work.begin()
-    this.#configuration = hash
+  /** Sets the checksum of the configuration, after it has been applied. This node takes no work before the first call. */
+  configure(checksum: string): void {
+    if (checksum === this.#configuration) return
+    this.#configuration = checksum
     this.#sendHeartbeat()
-    this.#checkForChanges()
+    this.#pollInventories()
   }
 
-  weighBy(weights: () => readonly number[]): void {
-    this.#weights = weights
-  }
-
-  unseenBy(jobs: () => readonly string[]): void {
-    this.#unseen = jobs
+  offerWork(work: KnownWork): void {
+    this.#known = work
   }
 
   endWork(): void {
     this.#endedMs ??= this.#deps.clock.monotonicMs()
   }
 
-  /** The configuration hash under which a node shares work; '' if it does not share any, undefined before its first heartbeat. */
+  /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
   configurationOf(node: NodeId): string | undefined {
     return node === this.number ? this.#shared : this.#liveness.configurationOf(node)
   }
 
   /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
   workShares(): ReadonlyMap<number, number> {
-    return workShares(this.table, this.#weights())
+    return workShares(this.table, this.#weights)
   }
 
   promote(shard: ShardId): Promise<void> {
@@ -305,7 +313,7 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Makes a draining or drained node a member again. */
+  /** Makes a draining or drained node a member again. Throws NOT_FOUND, or BAD_REQUEST if the hive is full. */
   async restore(node: NodeId): Promise<void> {
     await this.#setState(node, 'member')
   }
@@ -313,7 +321,7 @@ export class NodeMembership implements Membership {
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
-      const work = planWork(table, (node) => this.isAlive(node), this.#weights(), 0)
+      const work = planWork(table, (node) => this.isAlive(node), this.#weights, 0)
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
   }
@@ -332,6 +340,7 @@ export class NodeMembership implements Membership {
       if (one.state === state || (state === 'draining' && one.state === 'left')) return null
       if (state === 'draining' && !table.nodes.some((other) => other.number !== node && other.state === 'member'))
         throw new PromhiveError('BAD_REQUEST', `cannot drain ${one.name}: it is the last node of the hive`, { node })
+      if (one.state === 'left') checkRoom(table, one.name, 'BAD_REQUEST')
       return { nodes: table.nodes.map((other) => (other === one ? { ...one, state } : other)) }
     }, changeDeadlineMs)
   }
@@ -349,6 +358,7 @@ export class NodeMembership implements Membership {
     this.#checkForChanges()
     this.#followTable()
     if (this.fence !== null) return
+    this.#pollInventories()
     void this.#lost.poll()
     void this.#unreached.poll(this)
     void this.#publishEntry()
@@ -358,10 +368,11 @@ export class NodeMembership implements Membership {
 
   #sendHeartbeat(): void {
     if (this.fence !== null) return
-    const unseen = this.#unseen()
+    const unseen = this.#known.failingJobs()
     const heartbeat: Heartbeat = {
       number: this.number,
-      configuration: this.#shared,
+      configuration: this.#configurationForOlder,
+      checksum: this.#shared,
       ...(unseen.length > 0 && { unseen }),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
@@ -373,7 +384,7 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * The configuration hash under which this node shares work. It is '' while the node's clock is wrong, so that others take over: its
+   * The checksum of this node's configuration. It is '' while the node's clock is wrong, so that others take over: its
    * samples and alerts would have wrong timestamps.
    */
   get #shared(): string {
@@ -387,7 +398,9 @@ export class NodeMembership implements Membership {
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // A superseded process that has not noticed yet says nothing about its node.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
+    const checksum = this.configurationOf(number)
     this.#liveness.hear(heartbeat)
+    if (this.#liveness.sharesByChecksum(number) && ![checksum, ''].includes(heartbeat.configuration)) this.#yieldToOlder(number)
     if (this.#life.state === 'joining' && revision >= this.#joinedRevision && isEstablished(this.table, number))
       this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)
@@ -402,16 +415,16 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Recomputes leadership and work, and calls the handlers, if anything that `#there` describes has changed. */
+  /** Recomputes leadership, and calls the handlers, if anything that `#there` describes has changed. */
   #checkForChanges(): void {
     if (this.#there() !== this.#alive) this.#changed()
   }
 
-  /** Describes the live nodes as a string that is easy to compare: whether each works, its configuration and its failing jobs. */
+  /** Describes the live nodes as a string that is easy to compare. */
   #there(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(({ number }) => `${number}:${this.#works(number)}:${this.configurationOf(number)}:${this.#unseenOf(number).join('\xff')}`)
+      .map(({ number }) => `${number}:${this.#works(number)}`)
       .join()
   }
 
@@ -420,32 +433,11 @@ export class NodeMembership implements Membership {
   }
 
   #changed(): void {
-    const { table } = this
     this.#alive = this.#there()
     this.#followTable()
     this.#logUnresponsive()
     this.#announceLeadership()
-    const shared = this.#shared
-    const isOff = shared !== this.#configuration
-    const sharing = table.nodes.filter(
-      ({ number, state }) =>
-        state !== 'left' &&
-        this.#works(number) &&
-        (number === this.number ? !isOff : this.#liveness.configurationOf(number) === this.#configuration),
-    )
-    this.work.update(
-      table.work,
-      sharing.map(({ number }) => number),
-      (node) => {
-        const idleMs = node === 0 ? 0 : this.#liveness.idleMs(node)
-        if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
-        const nowMs = this.#deps.clock.nowMs()
-        // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.
-        const lastSignMs = this.#liveness.lastSignMs(node)
-        return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
-      },
-    )
-    this.#updateUnseen(sharing.map(({ number }) => number))
+    this.#assignWork()
     for (const handler of this.#handlers) handler()
   }
 
@@ -456,21 +448,62 @@ export class NodeMembership implements Membership {
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
   }
 
-  #unseenOf(node: NodeId): readonly string[] {
-    return node === this.number ? this.#unseen() : this.#liveness.unseenBy(node)
+  /** The nodes that take work. One that has not been heard yet probably does, unless this node hears nobody. */
+  get #candidates(): NodeId[] {
+    const takesWork = (node: NodeId): boolean => {
+      const checksum = this.configurationOf(node)
+      return this.#works(node) && (checksum === undefined ? !this.isPartitioned : checksum !== '')
+    }
+    return this.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
   }
 
-  /** Targets of a job that a node cannot discover are scraped by those that can. */
-  #updateUnseen(sharing: readonly NodeId[]): void {
-    const unseen = new Map<string, Set<number>>()
-    for (const node of sharing) {
-      for (const job of this.#unseenOf(node)) {
-        const nodes = unseen.get(job)
-        if (nodes === undefined) unseen.set(job, new Set([node]))
-        else nodes.add(node)
-      }
-    }
-    this.work.discovered(unseen)
+  /** An older node would do all of this node's work too, unless it hears its own checksum. */
+  get #configurationForOlder(): string {
+    const older = this.#candidates.find((node) => this.#liveness.sharesByChecksum(node))
+    return older === undefined || this.#shared === '' ? this.#shared : this.configurationOf(older)!
+  }
+
+  /**
+   * An older node that has loaded a configuration does all work until it hears its new checksum from the others. Passing through that
+   * assignment makes this node pause its rule groups for one handover.
+   */
+  #yieldToOlder(node: NodeId): void {
+    this.#sendHeartbeat()
+    this.work.update({ slots: this.table.work, candidates: [{ number: node, inventory: null, failingJobs: [] }] })
+    this.#assignWork()
+  }
+
+  /** The number of targets in each slot. */
+  get #weights(): number[] {
+    const weights = this.table.work.map(() => 0)
+    for (const { keyHash } of this.#known.targets()) weights[keyHash % weights.length]!++
+    return weights
+  }
+
+  #pollInventories(): void {
+    const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
+    const differ = new Set(heard.map((node) => this.configurationOf(node))).size > 1
+    this.#inventories.poll(differ ? heard : [], (node) => this.#liveness.sharesByChecksum(node))
+    this.#assignWork()
+  }
+
+  #assignWork(): void {
+    const candidates = this.#candidates.map((number) => ({
+      number,
+      inventory: this.#inventories.of(number),
+      failingJobs: number === this.number ? this.#known.failingJobs() : this.#liveness.failingJobsOf(number),
+    }))
+    this.work.update({ slots: this.table.work, candidates }, (node) => this.#stoppedMs(node))
+  }
+
+  /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
+  #stoppedMs(node: NodeId): number {
+    const idleMs = this.#liveness.idleMs(node)
+    if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
+    const nowMs = this.#deps.clock.nowMs()
+    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.
+    const lastSignMs = this.#liveness.lastSignMs(node)
+    return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
   }
 
   /** Logs which nodes have stopped or resumed sending heartbeats. A partitioned node cannot know this. */
@@ -545,7 +578,7 @@ export class NodeMembership implements Membership {
     const isThere = (node: NodeId): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
     const rows = planPartial(table, planShards(table, isThere), (node) => this.isAlive(node), isThere)
     assertPlan(table.rows, rows)
-    const work = planWork(table, (node) => this.isAlive(node), this.#weights())
+    const work = planWork(table, (node) => this.isAlive(node), this.#weights)
     const holds = (node: NodeId): boolean =>
       rows.some(({ ready, learning, partial }) => ready.includes(node) || learning.includes(node) || partial?.includes(node) === true)
     const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !holds(number) && !work.includes(number)

@@ -25,7 +25,7 @@ export type RuleGroupInput = Readonly<{
   intervalMs: number
   phaseMs: number
   nowMs: () => number
-  /** The progress of a machine that failed. Later slots count as missed, except for the latest, which is evaluated. */
+  /** The progress of a machine that failed or was replaced. Later slots count as missed, except for the latest, which is evaluated. */
   before: RuleGroupProgress | null
   /**
    * If the group is taken over from another node, the approximate time of its last evaluation there; otherwise null. The exact time is

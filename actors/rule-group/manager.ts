@@ -1,4 +1,4 @@
-// Runs an actor (machine.ts) for each rule group of this node. In a hive, each group hashes to a work slot that one node owns, and groups
+// Runs an actor (machine.ts) for each rule group of this node. In a hive, each group has one owner, and groups
 // are started and stopped as the ownership changes.
 import { escapeQuery } from '../../src/base/escapes.ts'
 import { Serial } from '../../src/base/serial.ts'
@@ -20,6 +20,7 @@ import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
 import { groupPhaseMs } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import { groupItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -61,6 +62,8 @@ type Running = {
   state: GroupState
   readonly definition: string
   readonly isTakenOver: boolean
+  /** In a hive: the last slot of the version that this one replaces, so that a reload skips no slot. */
+  readonly replacedSlotMs: number | undefined
   actor: ActorHandle<typeof ruleGroup> | null
 }
 
@@ -101,7 +104,7 @@ export class RuleManager {
       settings: ruleSettings([], 0),
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
-      ...(share !== undefined && { isMoving: (group) => share.isMoving?.(slotIn(share, group)) === true }),
+      ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       onAlertsSent: (group, rule, alerts) => deps.firing?.publish(ruleKey(group, rule), alerts),
       notify: (expr, alerts) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
@@ -162,6 +165,11 @@ export class RuleManager {
     return all.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
   }
 
+  /** All groups, including those that other nodes of a hive evaluate. */
+  workItems(): WorkItem[] {
+    return this.#options?.groups.map(groupItem) ?? []
+  }
+
   /** Evaluates groups now; see `evaluateNow` in protocols/bus/control.ts. */
   async evaluateNow({ file, name }: RuleGroupAddress): Promise<readonly RuleGroupStatus[]> {
     const asked = this.#named(name, file)
@@ -209,7 +217,7 @@ export class RuleManager {
     for (const group of options.groups) {
       await pause()
       const key = groupKey(group)
-      if (share !== undefined && !share.isOwn(slotIn(share, group))) continue
+      if (share !== undefined && !share.isOwn(groupItem(group))) continue
       const intervalMs = group.intervalMs ?? options.intervalMs
       // The group continues after the last evaluation of another node, or of this node before its restart
       const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
@@ -238,6 +246,7 @@ export class RuleManager {
     const moved = leaving.filter(([key]) => configured.has(key) && !wanted.has(key))
     // A slow evaluation of a departing group would delay the arriving groups, so it is cancelled. The new owner repeats it.
     const timer = moved.length === 0 ? null : this.#deps.clock.after(movedWaitMs, () => moved.forEach(([, { state }]) => state.cancel()))
+    const slotsMs = new Map(share === undefined ? [] : leaving.map(([key, { actor }]) => [key, actor?.snapshot()?.context.slotMs]))
     await Promise.all(leaving.map(([, group]) => this.#end(group)))
     timer?.cancel()
     for (const [key, { state }] of leaving) {
@@ -250,7 +259,7 @@ export class RuleManager {
     for (const [key, { state, ...group }] of wanted) {
       if (state === null) continue
       await pause()
-      const running: Running = { ...group, state, actor: null }
+      const running: Running = { ...group, state, replacedSlotMs: slotsMs.get(key), actor: null }
       this.#groups.set(key, running)
       if (this.#started) this.#run(running)
     }
@@ -261,7 +270,7 @@ export class RuleManager {
     const { clock, runtime, share } = this.#deps
     const { intervalMs, options, key } = group.state
     const phaseMs = groupPhaseMs(share === undefined ? options.file : sharedFile(options.file), options.name, intervalMs)
-    const missedFromMs = share?.missedFromMs?.(slotIn(share, options)) ?? Infinity
+    const missedFromMs = share?.missedFromMs?.(groupItem(options)) ?? Infinity
     const isShared = share !== undefined
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
     this.#inherit(group)
@@ -280,7 +289,8 @@ export class RuleManager {
           intervalMs,
           phaseMs,
           nowMs: () => clock.nowMs(),
-          before: failed?.snapshot.context ?? null,
+          before:
+            failed?.snapshot.context ?? (group.replacedSlotMs === undefined ? null : { slotMs: group.replacedSlotMs, evaluations: 0 }),
           takenOverMs,
           isShared,
         }
@@ -332,15 +342,7 @@ function sharedFile(file: string): string {
   return file.slice(file.lastIndexOf('/') + 1)
 }
 
-function sharedKey({ file, name }: Readonly<{ file: string; name: string }>): string {
-  return groupKey({ file: sharedFile(file), name })
-}
-
 /** Names a rule in the same way on all nodes. */
 function ruleKey(group: RuleGroup, rule: string): string {
-  return `${sharedKey(group)};${rule}`
-}
-
-function slotIn(share: WorkShare, group: Readonly<{ file: string; name: string }>): number {
-  return share.slotOf(sharedKey(group))
+  return `${groupKey({ file: sharedFile(group.file), name: group.name })};${rule}`
 }

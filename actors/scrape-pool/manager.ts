@@ -19,6 +19,7 @@ import type { ScrapeFeatures, ScrapeOptions } from '../../src/scrape/options.ts'
 import { jobSupplies, type FailureLog, type ScrapeSupplies, type TargetScrape } from '../../src/scrape/target-scrape.ts'
 import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
 import type { ActiveTarget, DroppedTarget, RelabelStep, TargetMetadata } from '../../protocols/bus/status.ts'
+import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -291,14 +292,12 @@ export class ScrapeManager {
     for (const log of before.values()) log.close()
   }
 
-  /** The number of targets in each work slot (the unit by which a hive divides work), including those that other nodes scrape. */
-  workWeights(): number[] {
-    const slots: number[] = []
-    for (const { pool } of this.#jobs.values()) pool.weigh(slots)
-    return slots
+  /** In a hive: all targets, including those that other nodes scrape. */
+  workItems(): WorkItem[] {
+    return [...this.#jobs.values()].flatMap(({ pool }) => pool.items)
   }
 
-  /** Updates all pools after this node has gained or lost work slots. */
+  /** Updates all pools after this node has gained or lost targets. */
   #syncAll(): void {
     for (const name of this.#jobs.keys()) this.#sync(name)
   }

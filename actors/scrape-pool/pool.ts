@@ -1,6 +1,5 @@
 // Holds the targets of one scrape job. It relabels discovered groups, starts an actor for each new target, and retires targets that have
-// disappeared. Its state machine (machine.ts) decides when. A slot is a scheduled scrape time. A work slot is unrelated: in a hive, each
-// target hashes to one, and the node that owns it scrapes the target.
+// disappeared. Its state machine (machine.ts) decides when. A slot is a scheduled scrape time. In a hive, only its owner scrapes a target.
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Labels } from '../../src/model/labels.ts'
@@ -8,6 +7,7 @@ import type { TargetGroup } from '../../src/model/target-group.ts'
 import { labelOfInterval } from '../../src/scrape/metrics.ts'
 import { TargetScrape, type JobSupplies, type ScrapeSupplies } from '../../src/scrape/target-scrape.ts'
 import { populateGroup, slotOffset, type Target, type TargetsOfGroup } from '../../src/scrape/target.ts'
+import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
@@ -52,10 +52,7 @@ export class ScrapePool {
   #populated = new WeakMap<TargetGroup, TargetsOfGroup>()
   #dropped: Labels[] = []
   #droppedCount = 0
-  /** Number of targets, including those that other nodes scrape. */
-  #count = 0
-  /** The number of targets in each work slot, including those that other nodes scrape. */
-  #weights: number[] = []
+  #items: WorkItem[] = []
   /** If not '', every scrape fails with this text. */
   #limitError = ''
   #dissolved = false
@@ -86,16 +83,15 @@ export class ScrapePool {
     const { share, steps } = this.#slotting
     // In a hive, a target must have the same slot on all nodes, so the slot must not depend on what this node scrapes
     if (share === null) steps.set(this, targets / options.intervalMs)
-    this.#count = 0
-    this.#weights = []
+    this.#items = []
     for (const found of populated) {
       metrics.syncFailed.labels(options.jobName).inc(found.problems.length)
       for (const labels of found.dropped) this.#drop(labels)
       for (const each of found.targets) {
         // Without any labels, the target's series could not be told apart from those of other targets.
         if (each.labels.length === 0) this.#drop(each.discovered)
-        else if (share === null || this.#isOwn(each, share)) this.#keep(each)
-        else this.#handOver(each)
+        else if (share === null) this.#keep(each)
+        else this.#share(each, share)
       }
     }
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
@@ -162,9 +158,9 @@ export class ScrapePool {
     return this.#leaving.size
   }
 
-  /** Adds the number of targets in each work slot to `slots`. */
-  weigh(slots: number[]): void {
-    this.#weights.forEach((weight, slot) => (slots[slot] = (slots[slot] ?? 0) + weight))
+  /** In a hive: all targets, including those that other nodes scrape. */
+  get items(): readonly WorkItem[] {
+    return this.#items
   }
 
   /** Targets that this node scrapes, sorted by URL. */
@@ -205,11 +201,11 @@ export class ScrapePool {
     if (keepDroppedTargets === 0 || this.#dropped.length < keepDroppedTargets) this.#dropped.push(discovered)
   }
 
-  #isOwn(target: Target, share: WorkShare): boolean {
-    const slot = share.slotOf(target.key)
-    this.#weights[slot] = (this.#weights[slot] ?? 0) + 1
-    this.#count++
-    return share.isOwn(slot, this.#job.options.jobName)
+  #share(target: Target, share: WorkShare): void {
+    const item = targetItem(this.#job.options.jobName, target)
+    this.#items.push(item)
+    if (share.isOwn(item)) this.#keep(target)
+    else this.#handOver(target)
   }
 
   /** Stops scraping a target that another node has taken over. The series continue there, so they are not marked stale. */
@@ -268,7 +264,8 @@ export class ScrapePool {
       end: (timeMs: number) => member.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
-    if (share !== null) scrape.isMoving = () => share.isMoving?.(share.slotOf(target.key)) === true
+    const item = (): WorkItem => targetItem(this.#job.options.jobName, target)
+    if (share !== null) scrape.isMoving = () => share.isMoving?.(item()) === true
     const actor = this.#runtime.start({
       id: target.url,
       kind: 'target',
@@ -277,7 +274,7 @@ export class ScrapePool {
         ...this.#slots(member.scrape.target),
         work,
         timers,
-        missedFromMs: share?.missedFromMs?.(share.slotOf(target.key)) ?? Infinity,
+        missedFromMs: share?.missedFromMs?.(item()) ?? Infinity,
       }),
       onFailure: (thrown) => this.#renew(member as Member, thrown),
       onEnd: () => {
@@ -320,7 +317,7 @@ export class ScrapePool {
 
   #applyTargetLimit(): void {
     const { targetLimit } = this.#job.options
-    const count = this.#slotting.share === null ? this.#active.size : this.#count
+    const count = this.#slotting.share === null ? this.#active.size : this.#items.length
     let error = ''
     if (targetLimit > 0 && count > targetLimit) {
       this.#supplies.metrics.exceededTargetLimit.inc()

@@ -7,11 +7,11 @@ export const workSlots = 1024
 /** Slots move only when a node's load differs from the average by more than this fraction. */
 const unevenMax = 0.05
 
-/** FNV-1a, 32 bits, over UTF-16 code units: which slot a key falls into. */
-export function slotOf(key: string, slots: number): number {
+/** FNV-1a, 32 bits, over UTF-16 code units. Modulo the number of slots, it gives the slot of a key. */
+export function hashOf(key: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193)
-  return (hash >>> 0) % slots
+  return hash >>> 0
 }
 
 /**

@@ -81,3 +81,8 @@ export const channels = {
   /** Only members of a hive with a bucket answer. */
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
 } as const
+
+/** The subject on which a node of a hive responds to a channel's requests from other nodes. */
+export function statusSubject(node: number, channel: string): string {
+  return `status.${node}.${channel}`
+}

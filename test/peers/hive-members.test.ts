@@ -46,7 +46,7 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
     ])
     expect(a.membership.table.rows).toHaveLength(16)
     await until('b makes copies', () => a.membership.table.rows.some(({ learning }) => learning.includes(2)))
-    await until('the work is shared', () => Math.abs(a.membership.work.count - b.membership.work.count) < 60)
+    await until('the work is shared', () => Math.abs(b.membership.workShares().get(2) - 0.5) < 0.03)
     await b.close()
     open.pop()
     expect((await join('b')).membership.number).toBe(2)

@@ -8,6 +8,7 @@ import { CatalogReader } from '../../src/history/catalog.ts'
 import { labelValue } from '../../src/model/labels.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { taskItem } from '../../cluster/placement/work-owner.ts'
 import { clients, Workload } from '../../src/server/simulation/workload.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 
@@ -29,7 +30,7 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
       world.startNode(name)
       await clock.advance(2_000)
     }
-    const uploader = () => world.nodes.find(({ membership: { work } }) => work.isOwn(work.slotOf('history')))
+    const uploader = () => world.nodes.find(({ membership: { work } }) => work.isOwn(taskItem('history')))
     const at = (fromMs, task) => clock.after(fromMs + rng.below(20_000), task)
     // whoever uploads dies in the middle, and comes back later
     let diesAtWrite = Infinity
@@ -78,8 +79,9 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
     expect(raw.length).toBeGreaterThan(0)
     raw.forEach((block, i) => expect(block.minTime).toBe(i === 0 ? block.minTime : raw[i - 1].maxTime))
     expect(raw.at(-1).maxTime).toBeGreaterThan(clock.nowMs() - 5 * rangeMs)
+    // Not on every node: one that has merged its oldest block with newer ones keeps it for longer
     const statuses = await world.run(world.nodes[0].storage.holders.requestAll(operations.status, null))
-    expect(Math.min(...statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))).toBeGreaterThan(raw[0].minTime)
+    expect(Math.max(...statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))).toBeGreaterThan(raw[0].minTime)
     world.end()
   }
 })

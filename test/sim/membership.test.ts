@@ -7,6 +7,7 @@ import { simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
+import { taskItem } from '../../cluster/placement/work-owner.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 
 const shards = 16
@@ -83,7 +84,7 @@ function hive(seed) {
       expect(ready).toHaveLength(Math.min(2, there.length))
       expect(learning).toEqual([])
     }
-    for (let slot = 0; slot < table.work.length; slot++) expect(live().filter((node) => node.work.isOwn(slot))).toHaveLength(1)
+    for (const keyHash of table.work.keys()) expect(live().filter(({ work }) => work.isOwn({ ...taskItem(''), keyHash }))).toHaveLength(1)
   }
   const replaceServers = () => void (nats = simulatedNats(clock, rng.fork()))
   return { clock, nats, rng, replaceServers, start, kill, nodes, live, check }

@@ -3,5 +3,5 @@ export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/sim/soak.test.ts': 'a day of samples',
   'test/e2e/{hive,native-histograms}.test.ts': 'the twin test covers these events',
-  'test/e2e/hive-{history,losses,other-nats}.test.ts': 'test/sim covers these faults',
+  'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }

@@ -205,7 +205,7 @@ export function printStatus(status: ClusterStatus): string[] {
     `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? 'all is where it should be' : status.underWay.join(', ')}`,
     ...(members < status.copies ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`] : []),
     ...(groups.length > 1
-      ? [`These nodes have different configurations, so each group scrapes and evaluates separately: ${groups.join(' | ')}`]
+      ? [`These nodes have different configurations, and each uses its own for its share of the work: ${groups.join(' | ')}`]
       : []),
     ...(lost > 0
       ? [`${lost} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`]

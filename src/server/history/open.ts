@@ -15,6 +15,7 @@ import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.t
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { HistoryOverview, HistoryWork } from '../../../protocols/http/history-responses.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { taskItem } from '../../../cluster/placement/work-owner.ts'
 import { HistoryClient } from '../../../actors/history/client.ts'
 import { HiveShipping, type HiveShippingDependencies } from '../../../actors/history/hive-shipping.ts'
 import { HistoryQueries } from '../../../actors/history/querying.ts'
@@ -214,7 +215,7 @@ export async function openHistory(
 function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
   const { number, work } = membership
   return {
-    isOwn: () => work.isOwn(work.slotOf('history')),
+    isOwn: () => work.isOwn(taskItem('history')),
     rank: () => membership.table.nodes.filter(({ state }) => state !== 'left').findIndex((node) => node.number === number),
   }
 }

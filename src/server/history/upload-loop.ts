@@ -54,7 +54,9 @@ export function startUploadLoop(
   }
   let closed = false
   let isRunning = false
+  let dueMs = 0
   const uploadAfter = (delayMs: number): void => {
+    dueMs = clock.monotonicMs() + delayMs
     if (!closed) timer = clock.after(delayMs, () => void run())
   }
   const [uploadJump, retentionJump] = [new ClockJump(clock, trustAfterMs.uploads), new ClockJump(clock, trustAfterMs.retention)]
@@ -68,7 +70,7 @@ export function startUploadLoop(
   }
   uploadAfter(firstUploadMs)
   const unwatch = membership?.work.onChange(() => {
-    if (isRunning || isAtWork) return
+    if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + firstUploadMs) return
     timer.cancel()
     uploadAfter(firstUploadMs)
   })

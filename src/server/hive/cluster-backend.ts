@@ -24,12 +24,13 @@ export function clusterBackend(
   unsettled: () => readonly string[] = () => [],
   natsFull: () => string | null = () => null,
 ): ClusterBackend {
-  /** Finds a node by name, or else by number. */
+  /** Finds a node by name, or else by number. Nodes that have left may have the name of their replacement. */
   const find = (asked: string): ClusterNode => {
     const { nodes } = membership.table
-    const found = nodes.find(({ name }) => name === asked) ?? nodes.find(({ number }) => String(number) === asked)
+    const named = nodes.filter(({ name }) => name === asked)
+    const found = named.find(({ state }) => state !== 'left') ?? named.at(-1) ?? nodes.find(({ number }) => String(number) === asked)
     if (found !== undefined) return found
-    const names = nodes.map(({ name }) => name).join(', ')
+    const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
   }
   return {

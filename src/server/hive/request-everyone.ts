@@ -1,13 +1,11 @@
 // Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes.
 // Answers are divided into messages that are small enough for the NATS servers.
-//
-//   subject   status.‹node number›.‹channel›
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { compareText, labelsKey } from '../../model/labels.ts'
 import type { Bus, BusMessage } from '../../../cluster/ports.ts'
-import { channels, type Channel } from '../../../protocols/bus/control.ts'
+import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
 import type { ActiveTarget, RuleGroupStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 
@@ -85,11 +83,10 @@ export function requestEveryone({
   request,
   logger,
 }: EveryoneDependencies): Readonly<{ request: RequestOwn; close(): void }> {
-  const subject = (node: number, channel: string): string => `status.${node}.${channel}`
   const endings = Object.values(channels)
     .filter(({ name }) => name in together)
     .map((channel) =>
-      bus.subscribe(subject(membership.number, channel.name), ({ body }, reply) => {
+      bus.subscribe(statusSubject(membership.number, channel.name), ({ body }, reply) => {
         const respond = async (): Promise<void> => {
           const items = (await request(channel as Channel<unknown, readonly unknown[]>, body)) as readonly unknown[]
           for (let i = 0; i < items.length && reply.wanted; i += itemsInPiece) {
@@ -108,7 +105,7 @@ export function requestEveryone({
   ): Promise<readonly unknown[]> => {
     const items: unknown[] = []
     try {
-      const pieces: AsyncIterable<BusMessage> = bus.stream(subject(node, channel), { body: request }, deadlineMs)
+      const pieces: AsyncIterable<BusMessage> = bus.stream(statusSubject(node, channel), { body: request }, deadlineMs)
       for await (const { body } of pieces) appendAll(items, body as readonly unknown[])
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown

@@ -98,7 +98,6 @@ export class Roles {
       hive === null || firing === null ? null : new StoredAlerts({ firing, value: hive.sent('alerts'), membership: hive.membership, clock })
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, firing })
     this.#scrapes = createScrapes(context, this.#pauses)
-    hive?.membership.weighBy?.(() => this.#scrapes.workWeights())
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
     this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) => (this.requestEveryone ?? requestOwn)(channel, request))
     const discovery = createDiscoveryPorts(ports)
@@ -106,7 +105,11 @@ export class Roles {
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
       control.notify(discoveredTargets, { job, groups }),
     )
-    hive?.membership.unseenBy?.(() => this.#scrapeDiscovery.unseen())
+    hive?.membership.offerWork?.({
+      targets: () => this.#scrapes.workItems(),
+      groups: () => this.#rules.workItems(),
+      failingJobs: () => this.#scrapeDiscovery.unseen(),
+    })
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>
       control.notify(discoveredAlertmanagers, { entry, groups }),
     )

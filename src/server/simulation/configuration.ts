@@ -17,15 +17,18 @@ export const hosts = ['h0', 'h1', 'h2', 'h3'] as const
 export const registry = 'registry'
 export const registered = hosts.slice(2)
 export const alertmanagers = ['10.0.1.1', '10.0.1.2'] as const
+export const versionSeries = 'configuration:version'
 export const ruleSeries = ['hosts:up:sum', 'hosts:marks:max'] as const
 
-const files: Readonly<Record<string, string>> = {
+/** Each version changes a recorded value, an annotation, and the timeout of one job, which gives its targets other slots. */
+const filesOf = (version: number): Record<string, string> => ({
   '/prometheus.yml': `
 global: {scrape_interval: 5s, scrape_timeout: ${timeoutMs / 1000}s, evaluation_interval: 10s}
 rule_files: [/rules.yml]
 alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${alertmanagers.map((host) => `'${host}:9093'`).join()}]}]}]}
 scrape_configs:
 - job_name: hosts
+  scrape_timeout: ${timeoutMs - version}ms
   static_configs: [{targets: [${hosts
     .slice(0, 2)
     .map((host) => `'${host}:80'`)
@@ -39,18 +42,20 @@ groups:
   rules: [{record: '${ruleSeries[0]}', expr: sum(up)}]
 - name: marks
   rules: [{record: '${ruleSeries[1]}', expr: max(mark) or vector(0)}]
+- name: version
+  rules: [{record: '${versionSeries}', expr: vector(${version})}]
 - name: alerts
-  rules: [{alert: Down, expr: up == 0, for: 5s, annotations: {summary: '{{ $labels.instance }} is down'}}]
+  rules: [{alert: Down, expr: up == 0, for: 5s, annotations: {summary: '{{ $labels.instance }} is down (${version})'}}]
 `,
-}
+})
 const sending = `
 remote_write: [{url: 'http://receiver/', queue_config: {batch_send_deadline: 1s}}]
 `
-const memoryFiles = (main: string): ConfigFiles => ({
+const memoryFiles = (files: Readonly<Record<string, string>>): ConfigFiles => ({
   readFile(path) {
     const text = files[path]
     if (text === undefined) throw new Error(`open ${path}: no such file or directory`)
-    return utf8Bytes(path === '/prometheus.yml' ? main : text)
+    return utf8Bytes(text)
   },
   glob: (pattern) => (pattern in files ? [pattern] : []),
 })
@@ -60,10 +65,16 @@ export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>
 
 const known = new Map<string, NodeConfiguration>()
-export function nodeConfiguration(isSending: boolean, work: Work = 'alerts'): NodeConfiguration {
+export function nodeConfiguration(isSending: boolean, work: Work = 'alerts', version = 0): NodeConfiguration {
+  const files = filesOf(version)
   const main = (work === 'writes' ? '' : files['/prometheus.yml']!) + (isSending ? sending : '')
-  const before = known.get(main)
-  if (before !== undefined) return before
+  const configuration = known.get(main) ?? configurationOf({ ...files, '/prometheus.yml': main })
+  known.set(main, configuration)
+  return configuration
+}
+
+/** @param files texts by path. The main file is /prometheus.yml. */
+export function configurationOf(files: Readonly<Record<string, string>>): NodeConfiguration {
   const argv = [
     '--config.file=/prometheus.yml',
     '--storage.tsdb.path=/data',
@@ -75,9 +86,7 @@ export function nodeConfiguration(isSending: boolean, work: Work = 'alerts'): No
   const parsed = parseServeFlags(argv, { program: 'promhive', version: 'simulated' })
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
   const settings = settingsOf(parsed)
-  const made = { settings, loaded: loadConfiguration(settings, memoryFiles(main)) }
-  known.set(main, made)
-  return made
+  return { settings, loaded: loadConfiguration(settings, memoryFiles(files)) }
 }
 
 const alertmanagerText = `

@@ -42,12 +42,20 @@ function hasMembers(names: string): Check {
   }
 }
 
+function haveLeft(least: string): Check {
+  return async ({ nodes }) => {
+    const count = nodes[0]?.membership.table.nodes.filter(({ state }) => state === 'left').length ?? 0
+    return count >= Number(least) ? null : `found ${count}`
+  }
+}
+
 const statements: readonly (readonly [RegExp, (...parts: string[]) => Check])[] = [
   [/^query (\w+)$/, (name) => responds(name, ['complete', 'partial', 'failed'])],
   [/^expect (\w+) answers in full$/, (name) => responds(name, ['complete'])],
   [/^expect (\w+) warns$/, (name) => responds(name, ['partial', 'failed'])],
   [/^expect writes succeed$/, () => acksWrites],
   [/^expect members (.+)$/, hasMembers],
+  [/^expect at least (\d+) nodes have left$/, haveLeft],
   [/^expect pages of (\w+):((?: firing| resolved)*)$/, (host, statuses) => paged(host, statuses.trim())],
   [/^expect the last page of (\w+): (firing|resolved)$/, lastPaged],
 ]

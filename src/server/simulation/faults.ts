@@ -2,6 +2,7 @@
 import type { Rng } from '../../base/rng.ts'
 import { alertmanagers } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
+import { replaceNodes, rollOut } from './maintenance.ts'
 
 export type Fault = Readonly<{
   kind: FaultKind
@@ -206,6 +207,8 @@ const kinds = {
     world.pagerFails = 0.3 + degree * 0.7
     return () => void (world.pagerFails = 0)
   },
+  'a configuration is rolled out': rollOut,
+  'nodes are replaced': replaceNodes,
 } as const satisfies Record<string, Begin>
 export type FaultKind = keyof typeof kinds
 
@@ -231,6 +234,8 @@ export const laterKinds: readonly FaultKind[] = [
   'nodes move to other NATS servers',
   'node is cut off together with its NATS server',
 ]
+/** Kinds that must not disturb users at all. They are drawn separately. */
+export const maintenanceKinds: readonly FaultKind[] = ['a configuration is rolled out', 'nodes are replaced']
 /** Kinds after which the others replace the replicas of a node, if they last for a minute. */
 export const absenceKinds: readonly FaultKind[] = [
   'node crashes',
@@ -241,7 +246,9 @@ export const absenceKinds: readonly FaultKind[] = [
 ]
 /** Kinds that make a process exit because it is fenced. They are drawn separately, too. */
 export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
-const kindNames = (Object.keys(kinds) as FaultKind[]).filter((kind) => ![...laterKinds, ...fencingKinds].includes(kind))
+const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
+  (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds].includes(kind),
+)
 const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
 
 /** Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are given. */

@@ -11,6 +11,7 @@ import { scheduleExpectations } from './expectations.ts'
 import { absenceKinds, calm, nodeNames, printFault, scheduleFaults } from './faults.ts'
 import { HiveWorld } from './hive-world.ts'
 import type { Mistake } from './mistakes.ts'
+import { watchOwners } from './owners.ts'
 import type { HivePlan } from './plan.ts'
 import { isExcused, judge } from './promises.ts'
 import { Receiver } from './receiver.ts'
@@ -70,11 +71,13 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
     for (const { kind, who, atMs, forMs } of plan.faults)
       if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind))) workload.watch(who, atMs, atMs + forMs)
     const unmet = scheduleExpectations(world, workload, expectations ?? [])
+    const shared = work === 'writes' ? [] : watchOwners(world, plan)
     await world.clock.advance(plan.healedMs)
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
     bulk?.stop()
+    appendAll(broken, shared)
     for (const [{ statement, atMs }, problem] of unmet) broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
     appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver, bulk))])
     await bulk?.checkAfterRestarts()

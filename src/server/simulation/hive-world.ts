@@ -55,7 +55,7 @@ export type HiveWorldOptions = Readonly<{
   /** How long nodes keep samples. Default: for ever. */
   retentionMs?: number
   /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
-  configuration?: NodeConfiguration
+  configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
   /** Replaces settings of the small storage. */
   storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes'>>
   /** Opens the history of a node, where the hive has a bucket. */
@@ -83,6 +83,10 @@ export class HiveWorld {
   readonly unregistered = new Set<string>()
   /** Share of calls that the pager refuses. */
   pagerFails = 0
+  /** The last version of the configuration whose rollout has begun. */
+  newestVersion = 0
+  /** The version of the configuration on each machine. A new machine gets the newest. */
+  readonly #versions = new Map<string, number>()
   readonly #nodes = new Map<string, Place<HiveNode>>()
   readonly #alertmanagers = new Map<string, Place<OpenAlertmanager>>()
   readonly #rng: Rng
@@ -170,8 +174,9 @@ export class HiveWorld {
   /**
    * Shuts a node down in order, as a service manager does, and starts it again.
    * @param ended called in between, if the shutdown was in order.
+   * @param isWiped whether it starts with an empty disk.
    */
-  async restartNode(name: string, ended: () => void): Promise<void> {
+  async restartNode(name: string, ended: () => void, isWiped = false): Promise<void> {
     const place = this.#nodes.get(name)
     const running = place?.running ?? null
     if (running === null || this.#cloned.has(name)) return
@@ -186,7 +191,25 @@ export class HiveWorld {
     running.membership.stop()
     if (isOver && !this.log.slice(lines).some((line) => line.includes(`${name} error cannot write`))) ended()
     this.crash(name)
+    if (isWiped) this.#nodes.set(name, { ...place!, whole: simulatedDisk(this.#rng.fork()) })
     this.startNode(name)
+  }
+
+  /** Puts a version of the configuration on a machine, unless it has a newer one. A running node loads it. */
+  reload(name: string, version: number): void {
+    if (version <= (this.#versions.get(name) ?? Infinity)) return
+    this.#versions.set(name, version)
+    const node = this.node(name)
+    if (node === null) return
+    this.say(`---- ${name} loads version ${version}`)
+    this.machine(name)!.pass(
+      () => void node.roles.apply(this.#configuration(version).loaded).then(() => node.membership.configure(`version ${version}`)),
+    )
+  }
+
+  #configuration(version: number): NodeConfiguration {
+    const { configuration, isSending = false, work } = this.#options
+    return typeof configuration === 'function' ? configuration(version) : (configuration ?? nodeConfiguration(isSending, work, version))
   }
 
   /** Crashes a machine like a power cut: data that was not synced may be lost. */
@@ -343,7 +366,9 @@ export class HiveWorld {
       clock,
     )
     const history = await openHistory?.({ machine, logger, storage, member, membership })
-    const { settings, loaded } = this.#options.configuration ?? nodeConfiguration(this.#options.isSending ?? false, this.#options.work)
+    const version = this.#versions.get(name) ?? this.newestVersion
+    this.#versions.set(name, version)
+    const { settings, loaded } = this.#configuration(version)
     const roles = new Roles(settings, storage, loaded, {
       ...deps,
       hostname: name,
@@ -360,7 +385,7 @@ export class HiveWorld {
       ...(history !== undefined && { history }),
     })
     await roles.apply(loaded)
-    membership.configure('same')
+    membership.configure(`version ${version}`)
     roles.start()
     const maintain = (): void => {
       void storage.maintain().catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'a periodic task failed'))

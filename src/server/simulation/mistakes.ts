@@ -131,7 +131,7 @@ export const mistakes = {
   },
   'every node does all the work': {
     ...honest,
-    work: (work) => ({ slotOf: (key) => work.slotOf(key), isOwn: () => true, onChange: (handler) => work.onChange(handler) }),
+    work: (work) => ({ isOwn: () => true, onChange: (handler) => work.onChange(handler) }),
   },
   'rules do not make up for slots that have passed': {
     ...honest,

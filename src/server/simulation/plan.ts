@@ -43,12 +43,27 @@ const absencesForMs = 180_000
 /** Sizes have their own random numbers, so that a seed plans the same faults with and without them. */
 const sizesSeed = 0x512e * 2 ** 32
 const sizesShare = 0.05
+const maintenanceSeed = 0x3a17 * 2 ** 32
+const rolloutShare = 0.25
+const replacementsShare = 0.01
+const replacementsForMs = 600_000
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
-  const plan = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  const plan = withMaintenance(seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed))
   return seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
+}
+
+/** Adds a rollout amid the faults to some plans. To a few, it adds more replacements than a hive may have nodes, after their end. */
+function withMaintenance(plan: HivePlan): HivePlan {
+  const { seed, shards, healedMs, endMs } = plan
+  const rng = seededRng(seed + maintenanceSeed)
+  const [rollout] = drawFaults(rng, 1, firstFaultMs, healedMs, shards, ['a configuration is rolled out'])
+  const faults = [...plan.faults, ...(rng.chance(rolloutShare) ? [rollout!] : [])].sort((a, b) => a.atMs - b.atMs)
+  if (!rng.chance(replacementsShare)) return { ...plan, faults }
+  faults.push({ ...rollout!, kind: 'nodes are replaced', atMs: endMs, forMs: replacementsForMs })
+  return { ...plan, faults, healedMs: endMs + replacementsForMs, endMs: endMs + replacementsForMs + longQuietMs }
 }
 
 /** Draws each order of magnitude equally often, so that posting lists are on both sides of 256 and of 4,096 entries. */

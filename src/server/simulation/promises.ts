@@ -6,8 +6,8 @@ import { printHistogram } from '../../model/histogram-text.ts'
 import { labelValue } from '../../model/labels.ts'
 import { isStale } from '../../model/staleness.ts'
 import type { BulkClient } from './bulk-client.ts'
-import { evaluationMs, hosts, intervalMs, ruleSeries, timeoutMs } from './configuration.ts'
-import { laterKinds, nodeNames, type FaultKind } from './faults.ts'
+import { evaluationMs, hosts, intervalMs, ruleSeries, timeoutMs, versionSeries } from './configuration.ts'
+import { laterKinds, maintenanceKinds, nodeNames, type FaultKind } from './faults.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 import type { Receiver } from './receiver.ts'
@@ -102,6 +102,7 @@ export async function judge(
   if (work !== 'writes') {
     judgeScrapes(series, workload, plan, { wallMs, endMs }, report)
     judgeRules(series, world.log, plan, { wallMs, endMs }, report)
+    judgeVersions(series, plan, wallMs, report)
   }
   if (work === 'alerts') judgePages(workload, plan, report)
   if (receiver !== null) judgeReceiver(series, receiver, wallMs, report)
@@ -303,6 +304,16 @@ function judgeRules(
   }
 }
 
+/** Checks that a rule does not go back to an earlier version. It may if a fault moves it to a node that has not reloaded yet. */
+function judgeVersions(series: readonly SeriesColumns[], { faults }: HivePlan, wallMs: number, report: Report): void {
+  if (faults.some(({ kind }) => kind !== 'a configuration is rolled out' && !pagingKinds.includes(kind))) return
+  const { times, values } = series.find((one) => nameOf(one) === versionSeries) ?? { times: [], values: [] }
+  const back = values.findIndex((version, i) => i > 0 && version < values[i - 1]!)
+  if (back > 0) report(`version ${values[back]} of a rule ran after version ${values[back - 1]}`, times[back]! - wallMs)
+  const rollouts = faults.filter(({ kind }) => !pagingKinds.includes(kind)).length
+  if (rollouts === 1 && values.at(-1) !== 1) report(`version ${values.at(-1)} of a rule runs after the rollout`)
+}
+
 /** Checks that, whatever has delayed it, the end of an alert is reported at the latest when the Alertmanagers time out the alert. */
 async function judgeLateEnds(world: HiveWorld, { calls }: Workload, { outages, endMs }: HivePlan, report: Report): Promise<void> {
   const untold = (): Outage[] =>
@@ -344,7 +355,7 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
         `${host} is down since ${fromMs / 1000}, and the pager was told ${firstMs < Infinity ? `at ${firstMs / 1000}` : 'nothing'}`,
         fromMs,
       )
-    if (faults.length > 0) continue
+    if (!faults.every(({ kind }) => maintenanceKinds.includes(kind))) continue
     const statuses = own.map(({ status }) => status).join()
     const wanted = toMs > endMs ? 'firing' : 'firing,resolved'
     if (statuses !== wanted) report(`the pager was told of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)

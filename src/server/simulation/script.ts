@@ -22,6 +22,8 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
   'a node is cloned': ['suspend and clone WHO', 'resume the original WHO'],
   'a second hive is founded': ['found a second hive', 'let the hives meet'],
   'a node is drained': ['drain WHO'],
+  'nodes are replaced': ['begin replacing nodes', 'stop replacing nodes'],
+  'a configuration is rolled out': ['roll out a change to WHO, then OTHER', 'finish the rollout'],
   'clock of a node is set': ['skew the clock of WHO', 'correct the clock of WHO'],
   'disk is full': ['fill the disk of WHO', 'free the disk of WHO'],
   'disk is slow': ['slow the disk of WHO', 'repair the disk of WHO'],

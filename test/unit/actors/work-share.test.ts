@@ -1,55 +1,64 @@
-// Work that changes hands: both nodes do it for a moment, and know that they do.
+// Work that changes hands: both nodes scrape a target for a moment, and neither evaluates a group.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { OwnWork } from '../../../actors/membership/work-share.ts'
 
-it('goes from one node to another without a gap', async () => {
-  const clock = simulatedClock(1.7e12)
-  const [a, b] = [new OwnWork(1, clock), new OwnWork(2, clock)]
-  const update = (slots) => [a, b].forEach((work) => work.update(slots, [1, 2]))
-  const seen = () => [0, 1].map((slot) => [a, b].map((work) => (work.isOwn(slot) ? (work.isMoving(slot) ? 'moving' : 'own') : '-')).join())
-  update([1, 1])
-  await clock.advance(20_000)
-  expect(seen()).toEqual(['own,-', 'own,-'])
-  update([1, 2])
-  expect(seen()).toEqual(['own,-', 'moving,moving'])
-  // what is due before the new node has begun is made up for
-  expect([b.missedFromMs(0), b.missedFromMs(1)]).toEqual([Infinity, clock.nowMs()])
-  await clock.advance(3_000)
-  expect(seen()).toEqual(['own,-', '-,moving'])
-  await clock.advance(10_000)
-  expect(seen()).toEqual(['own,-', '-,own'])
-})
+const target = { keyHash: 0, nameHash: 7, job: 'pods', isExclusive: false }
+const group = { keyHash: 0, nameHash: 8, job: '', isExclusive: true }
 
-it('is let go by a node that finds out that none of it is its own', () => {
-  const work = new OwnWork(2, simulatedClock(1.7e12))
-  const told: boolean[] = []
-  work.onChange(() => told.push(work.isOwn(0)))
-  // before it has heard of the others
-  work.update([1, 1], [2])
-  work.begin()
-  work.update([1, 1], [1, 2])
-  expect(told).toEqual([true, false])
-})
-
-it('leaves targets of a job that a node cannot discover to those that can', async () => {
+/** Three nodes, of which the first has owned everything for a while. */
+async function settled() {
   const clock = simulatedClock(1.7e12)
   const works = [1, 2, 3].map((node) => new OwnWork(node, clock))
-  for (const work of works) work.update([1, 2, 3, 2], [1, 2, 3])
-  const owners = (job) => [0, 1, 2, 3].map((slot) => works.flatMap((work, i) => (work.isOwn(slot, job) ? [i + 1] : [])))
-  const tell = (unseen) =>
-    works.forEach((work) => work.discovered(new Map(Object.entries(unseen).map(([job, nodes]) => [job, new Set(nodes)]))))
-  await clock.advance(20_000)
-  tell({ pods: [2], all: [1, 2, 3] })
-  // the node before goes on until all have heard of it
-  expect(owners('pods').map((nodes) => nodes.includes(2))).toEqual([false, true, false, true])
+  const update = (owner, nodes, details = {}, stoppedMs?) => {
+    const candidates = nodes.map((number) => ({ number, inventory: null, failingJobs: [], ...details[number] }))
+    for (const work of works) work.update({ slots: [owner], candidates }, stoppedMs)
+  }
+  const owners = (item) => [1, 2, 3].filter((node) => works[node - 1].isOwn(item))
+  update(1, [1, 2, 3])
+  await clock.advance(70_000)
+  return { clock, works, update, owners }
+}
+
+it('hands a target over without a gap, and a group without an overlap', async () => {
+  const { clock, works, update, owners } = await settled()
+  let notified = 0
+  works[1].onChange(() => notified++)
+  update(1, [1, 2, 3])
+  expect([notified, works[0].isMoving(target), works[0].missedFromMs(target)]).toEqual([0, false, Infinity])
+  update(2, [1, 2, 3])
+  expect(works[1].missedFromMs(target)).toBe(clock.nowMs())
+  await clock.advance(2_999)
+  expect([owners(target), owners(group), notified]).toEqual([[1, 2], [], 1])
+  await clock.advance(1)
+  expect([owners(target), owners(group), notified]).toEqual([[2], [2], 2])
+  expect(works[1].isMoving(target)).toBe(true)
+  await clock.advance(7_000)
+  expect(works[1].isMoving(target)).toBe(false)
+})
+
+it('takes the group of an unresponsive node at once, and knows since when it was missed', async () => {
+  const { clock, works, update } = await settled()
+  const stoppedMs = clock.nowMs() - 8_000
+  update(1, [2], {}, (node) => (node === 1 ? stoppedMs : Infinity))
+  expect([works[1].isOwn(group), works[1].missedFromMs(group)]).toEqual([true, stoppedMs])
+})
+
+it('leaves a job to the nodes that discover it, if there are any', async () => {
+  const { clock, update, owners } = await settled()
+  const failing = { failingJobs: ['pods'] }
+  update(1, [1, 2, 3], { 1: failing, 2: failing })
   await clock.advance(3_000)
-  const [first, second, third, fourth] = owners('pods')
-  expect([first, third]).toEqual([[1], [3]])
-  for (const nodes of [second, fourth]) expect([[1], [3]]).toContainEqual(nodes)
-  expect(owners('all')).toEqual([[1], [2], [3], [2]])
-  expect(owners('other')).toEqual([[1], [2], [3], [2]])
-  tell({})
+  expect([owners(target), owners({ ...target, job: 'other' })]).toEqual([[3], [1]])
+  update(1, [1, 2, 3], { 1: failing, 2: failing, 3: failing })
   await clock.advance(3_000)
-  expect(owners('pods')).toEqual([[1], [2], [3], [2]])
+  expect(owners(target)).toEqual([1])
+})
+
+it('leaves an item to the nodes that have it', async () => {
+  const { clock, update, owners } = await settled()
+  const having = (...names) => ({ inventory: new Map(names.map((name) => [name, 0])) })
+  update(1, [1, 2, 3], { 1: having(7), 2: having(7), 3: having(7, 8) })
+  await clock.advance(3_000)
+  expect([owners(target), owners(group)]).toEqual([[1], [3]])
 })

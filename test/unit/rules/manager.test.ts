@@ -323,7 +323,7 @@ it('restores `for` state after the second evaluation of a first start', async ()
 it('hands groups over to other nodes, and takes theirs over with the state of their alerts', async () => {
   let own = false
   let changed = () => {}
-  const share = { slotOf: () => 0, isOwn: () => own, onChange: (handler) => ((changed = handler), () => {}) }
+  const share = { isOwn: () => own, onChange: (handler) => ((changed = handler), () => {}) }
   const { clock, appender, answers, asked, manager, last } = setUp({}, silentLogger, share)
   answers.set('up == 0', vectorOf([{ job: 'a' }, 0]))
   const downAtMs = Math.floor((firstMs - 60_000) / 1000) * 1000
@@ -352,7 +352,7 @@ it('hands groups over to other nodes, and takes theirs over with the state of th
 })
 
 it('evaluates a group of a hive at the same times wherever a node keeps its files', async () => {
-  const share = { slotOf: () => 0, isOwn: () => true, onChange: () => () => {} }
+  const share = { isOwn: () => true, onChange: () => () => {} }
   const times = []
   for (const folder of ['/etc/a', '/srv/rules/b']) {
     const { clock, asked, manager } = setUp({}, silentLogger, share)
@@ -367,7 +367,7 @@ it('evaluates a group of a hive at the same times wherever a node keeps its file
 })
 
 it('goes on telling the end of alerts that another node has told of', async () => {
-  const share = { slotOf: () => 0, isOwn: () => true, onChange: () => () => {} }
+  const share = { isOwn: () => true, onChange: () => () => {} }
   const { clock, answers, asked, manager, last, sent } = setUp({}, silentLogger, share)
   const endedMs = firstMs - 60_000
   Object.assign(last, {

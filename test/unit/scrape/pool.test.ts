@@ -1,5 +1,6 @@
 // A whole pool under a virtual clock: slots, staleness, reloads, limits, leaving and returning targets.
 import { describe, expect, it } from 'vitest'
+import { targetItem } from '../../../cluster/placement/work-owner.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
@@ -25,13 +26,12 @@ class Rig {
   page: (url: string) => Partial<HttpResponse> & { text?: string; fails?: PromhiveError; takesMs?: number } = () => ({ text: 'a 1\n' })
   readonly actorFailures: string[] = []
   readonly warnings: unknown[][] = []
-  /** Targets of this node where it shares them with others. */
-  own: ((key: string) => boolean) | null = null
+  /** The only target of this node, if it shares them with others. */
+  own: string | null = null
   shared: () => void = () => {}
   readonly manager = new ScrapeManager({
     share: {
-      slotOf: (key) => (this.own === null || this.own(key) ? 0 : 1),
-      isOwn: (slot) => slot === 0,
+      isOwn: ({ nameHash }) => this.own === null || nameHash === targetItem('j', { url: this.own, key: '' }).nameHash,
       missedFromMs: () => Infinity,
       onChange: (handler) => ((this.shared = handler), () => {}),
     },
@@ -365,13 +365,13 @@ it('metadata, by target', async () => {
 
 it('targets that other nodes scrape are handed over and taken over without an end of their series', async () => {
   const rig = new Rig()
-  rig.own = (key) => !key.includes('h:2')
+  rig.own = 'http://h:1/metrics'
   rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(2 * intervalMs)
   expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:1/metrics', 'http://h:1/metrics'])
-  expect(rig.manager.workWeights()).toEqual([1, 1])
-  rig.own = (key) => key.includes('h:2')
+  expect(rig.manager.workItems()).toHaveLength(2)
+  rig.own = 'http://h:2/metrics'
   rig.shared()
   await rig.clock.advance(2 * intervalMs)
   expect(rig.requests.slice(2).map(({ url }) => url)).toEqual(['http://h:2/metrics', 'http://h:2/metrics'])

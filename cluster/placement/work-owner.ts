@@ -1,0 +1,56 @@
+// Decides which node scrapes a target or evaluates a rule group. The table assigns each slot to a node. If that node cannot do an item,
+// because it is down, lacks the item in its configuration or fails to discover its job, another node stands in.
+import type { NodeId } from '../../src/model/ids.ts'
+import { hashOf, standIn } from './plan-work.ts'
+
+/** Something that one node does for the whole hive. */
+export type WorkItem = Readonly<{
+  /** Selects the slot. A target's key changes with its labels, interval and timeout. */
+  keyHash: number
+  /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
+  nameHash: number | null
+  /** The scrape job of a target; otherwise ''. */
+  job: string
+  /** Whether two nodes must not do it at the same time. */
+  isExclusive: boolean
+}>
+
+export function targetItem(job: string, { url, key }: Readonly<{ url: string; key: string }>): WorkItem {
+  return { keyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+}
+
+/** Groups are identified by the base name of their file, because nodes may keep their files in different directories. */
+export function groupItem({ file, name }: Readonly<{ file: string; name: string }>): WorkItem {
+  const hash = hashOf(`${file.slice(file.lastIndexOf('/') + 1)};${name}`)
+  return { keyHash: hash, nameHash: hash, job: '', isExclusive: true }
+}
+
+/** A task that does not depend on the configuration. */
+export function taskItem(name: string): WorkItem {
+  return { keyHash: hashOf(name), nameHash: null, job: '', isExclusive: false }
+}
+
+/** The items of one node: the key hash by name hash, or null if the node does not report keys. */
+export type Inventory = ReadonlyMap<number, number | null>
+/** A node that takes work. */
+export type Candidate = Readonly<{
+  number: NodeId
+  /** Null if it is assumed to have all items, as it does while all nodes have the same configuration. */
+  inventory: Inventory | null
+  /** Jobs of which it may not know all targets. */
+  failingJobs: readonly string[]
+}>
+/** All that ownership depends on: the table's node for each slot, and the candidates in the order of their numbers. */
+export type Assignment = Readonly<{ slots: readonly NodeId[]; candidates: readonly Candidate[] }>
+
+/** All nodes with the same assignment get the same result, even if their versions of the item differ. 0 if no candidate has the item. */
+export function ownerOf({ slots, candidates }: Assignment, { keyHash, nameHash, job }: WorkItem): NodeId {
+  const having = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.has(nameHash))
+  const discovering = having.filter(({ failingJobs }) => !failingJobs.includes(job))
+  // If discovery fails everywhere, each node continues with the targets that it knows
+  const able = (discovering.length > 0 ? discovering : having).map(({ number }) => number)
+  // If each node used its own key, two nodes could leave a changed target to each other
+  const keys = nameHash === null ? [] : having.map(({ inventory }) => inventory?.get(nameHash))
+  const slot = (keys.find((key) => typeof key === 'number') ?? keyHash) % slots.length
+  return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
+}

@@ -1,0 +1,45 @@
+// Checks every second that no two nodes list the same rule group on their page Rules, as long as all running nodes hear each other.
+import { channels } from '../../../protocols/bus/control.ts'
+import type { FaultKind } from './faults.ts'
+import type { HiveWorld } from './hive-world.ts'
+import { firstFaultMs, type HivePlan } from './plan.ts'
+import type { Broken } from './workload.ts'
+
+/** Faults that do not keep a node from learning that its groups have moved. */
+const harmlessKinds: readonly FaultKind[] = [
+  'a configuration is rolled out',
+  'nodes are replaced',
+  'node crashes',
+  'more nodes crash than there are copies',
+  'a node joins',
+  'a node is drained',
+  'service discovery does not answer a node',
+  'an Alertmanager crashes',
+  'Alertmanagers do not hear each other',
+  'the pager fails',
+]
+/** Time after any other fault until all nodes agree again. */
+const agreedMs = 15_000
+
+/** Returns the broken promises, which grow as time passes. */
+export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Broken[] {
+  const broken: Broken[] = []
+  const check = async (atMs: number): Promise<void> => {
+    const lists = world.nodes.map(async ({ name, roles }) =>
+      (await roles.control.request(channels.ruleGroups, null)).map((group) => ({ group: group.name, node: name })),
+    )
+    for (const [group, owners] of Map.groupBy((await Promise.all(lists)).flat(), (one) => one.group))
+      if (owners.length > 1) broken.push({ promise: `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`, atMs })
+  }
+  // A move to other servers lasts until the last node has restarted
+  const isDisturbed = (atMs: number): boolean =>
+    faults.some(
+      ({ kind, atMs: fromMs, forMs }) =>
+        !harmlessKinds.includes(kind) &&
+        fromMs <= atMs &&
+        (kind === 'nodes move to other NATS servers' || atMs < fromMs + forMs + agreedMs),
+    )
+  // Off the full second, at which heartbeats are sent
+  for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000) if (!isDisturbed(atMs)) world.clock.after(atMs, () => void check(atMs))
+  return broken
+}
