@@ -21,10 +21,12 @@ import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '.
 import { partitionedMs, unresponsiveMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
-const retryMs = 50
+/** The first wait before an append is repeated. It doubles until the record is spooled. */
+const firstRetryMs = 50
 const spoolAfterMs = 1_000
 /** A record that NATS has accepted but no replica has applied within this time may be lost, and is spooled. */
 const unackedMs = 2_000
+/** How long a log counts as full after it has rejected a record. */
 const fullMs = 30_000
 /** How long a writer keeps applied records, because replicas write them to disk with a delay (received-records.ts). */
 const recentMs = 10_000
@@ -43,10 +45,12 @@ export interface Announcer {
 export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #log: SharedLog
   readonly #clock: Clock
-  readonly #written: number[] = []
-  readonly #applied: number[] = []
+  /** By shard: the offsets of this node's last record that NATS has accepted, and of the last one that a replica has acked. */
+  readonly #written: Offset[] = []
+  readonly #applied: Offset[] = []
   readonly confirmed = new ConfirmedEnds()
-  readonly #needed = new Map<number, number>()
+  /** By shard: the first offset that the local replica would need after a restart. */
+  readonly #needed = new Map<ShardId, Offset>()
   /** By shard: the first offset that remote write needs. Without an entry, it needs the whole log. */
   readonly #retained = new Map<number, number>()
   #isSending = true
@@ -71,8 +75,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #alias: number | null = null
   /** By shard: the publisher whose open series the log's replicas know. Any other one announces them before its next record. */
   readonly #announced = new Map<ShardId, number>()
-  /** Called when this node no longer needs the oldest records of a log. */
-  onNeeds: () => void = () => {}
+
   /** Number of appends that NATS did not accept. */
   failures = 0
   /** When NATS last rejected a record because the log was full. */
@@ -155,7 +158,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const startMs = this.#clock.monotonicMs()
     if (!spool.holds(shard) && this.#hasLost(shard) && !(await this.#sendLost(shard)))
       return { kind: 'full', why: 'records that NATS has lost wait for free space on this disk' }
-    for (let waitMs = retryMs; !spool.holds(shard); waitMs *= 2) {
+    for (let waitMs = firstRetryMs; !spool.holds(shard); waitMs *= 2) {
       const resends = this.#resends[shard]
       const outcome = await this.send(shard, record, first)
       // The log was replaced meanwhile, and the record may have gone to the lost one.
@@ -420,7 +423,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   trim(shard: ShardId, before: Offset): Promise<void> {
     this.#needed.set(shard, before)
-    this.onNeeds()
+
     return Promise.resolve()
   }
 

@@ -83,6 +83,8 @@ export class HiveWorld {
   readonly unregistered = new Set<string>()
   /** Share of calls that the pager refuses. */
   pagerFails = 0
+  /** Wall time at which the last node of a second hive has stopped being one. */
+  displacedMs = -Infinity
   /** The last version of the configuration whose rollout has begun. */
   newestVersion = 0
   /** The version of the configuration on each machine. A new machine gets the newest. */
@@ -395,6 +397,7 @@ export class HiveWorld {
     void member.fenced.then((fence) => {
       if (machine.isDead) return
       this.say(`${name} exits: ${fence}`)
+      if (fence === 'displaced') this.displacedMs = this.clock.nowMs()
       place.isWanted = false
       this.#stop(place)
       this.startNode(name)

@@ -105,7 +105,7 @@ export async function judge(
     judgeVersions(series, plan, wallMs, report)
   }
   if (work === 'alerts') judgePages(workload, plan, report)
-  if (receiver !== null) judgeReceiver(series, receiver, wallMs, report)
+  if (receiver !== null) judgeReceiver(series, receiver, { wallMs, fromMs: world.displacedMs }, report)
   await judgeReplicas(world, nodes, endMs, report)
   if (workload.reads === 0) report('nobody could read')
   await judgeLateEnds(world, workload, plan, report)
@@ -362,14 +362,22 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
   }
 }
 
-/** Checks that all stored samples were sent once. */
-function judgeReceiver(series: readonly SeriesColumns[], { times: taken, mixed }: Receiver, wallMs: number, report: Report): void {
+/**
+ * Checks that all stored samples were sent once. While two hives send the same series, the receiver rejects those that come second, so only
+ * samples after `fromMs` count.
+ */
+function judgeReceiver(
+  series: readonly SeriesColumns[],
+  { times: taken, mixed }: Receiver,
+  { wallMs, fromMs }: Readonly<{ wallMs: number; fromMs: number }>,
+  report: Report,
+): void {
   let isLacking = false
   for (const { labels, times, histograms } of series) {
     // Native histograms are not sent by default
     if (histograms !== null) continue
     const known = taken.get(labels.join())
-    const missing = [...times].filter((timeMs) => known?.has(timeMs) !== true)
+    const missing = [...times].filter((timeMs) => timeMs > fromMs && known?.has(timeMs) !== true)
     if (missing.length === 0) continue
     isLacking = true
     report(`the receiver lacks ${missing.length} of ${times.length} samples of ${labels.join()}, the first of ${(missing[0]! - wallMs) / 1000}`, missing[0]! - wallMs) // prettier-ignore
