@@ -77,8 +77,8 @@ export class NodeMembership implements Membership {
   readonly #unresponsive = new Set<number>()
   #known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
   readonly #inventories: Inventories
-  /** The result of `#there` when the handlers were last called. */
-  #alive = ''
+  /** The result of `#describeLiveNodes` when the handlers were last called. */
+  #liveNodes = ''
   /** The shards of which this node is the leader. */
   #ledShards: readonly number[] = []
   #configuration = ''
@@ -89,7 +89,7 @@ export class NodeMembership implements Membership {
   #isPublishingEntry = false
   #planning = false
   /** The last state that needed no change, remembered so that the planner does not recompute it every second. */
-  #settled: Readonly<{ table: ClusterTable; there: string; untilMs: number }> | null = null
+  #settled: Readonly<{ table: ClusterTable; liveness: string; untilMs: number }> | null = null
   readonly #lost: LostTable
   readonly #unreached: UnreachedNodes
   #stopped = false
@@ -415,13 +415,13 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Recomputes leadership, and calls the handlers, if anything that `#there` describes has changed. */
+  /** Recomputes leadership, and calls the handlers, if anything that `#describeLiveNodes` describes has changed. */
   #checkForChanges(): void {
-    if (this.#there() !== this.#alive) this.#changed()
+    if (this.#describeLiveNodes() !== this.#liveNodes) this.#changed()
   }
 
   /** Describes the live nodes as a string that is easy to compare. */
-  #there(): string {
+  #describeLiveNodes(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
       .map(({ number }) => `${number}:${this.#works(number)}`)
@@ -433,7 +433,7 @@ export class NodeMembership implements Membership {
   }
 
   #changed(): void {
-    this.#alive = this.#there()
+    this.#liveNodes = this.#describeLiveNodes()
     this.#followTable()
     this.#logUnresponsive()
     this.#announceLeadership()
@@ -556,10 +556,10 @@ export class NodeMembership implements Membership {
     const planner = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
     if (this.#planning || !this.#mayPlan || planner?.number !== this.number) return
     const nowMs = this.#deps.clock.monotonicMs()
-    const there = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.sinceHeartbeatMs(number) <= lostMs ? 1 : 0)).join('')
-    if (this.#settled?.table === table && this.#settled.there === there && nowMs < this.#settled.untilMs) return
+    const liveness = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.sinceHeartbeatMs(number) <= lostMs ? 1 : 0)).join('')
+    if (this.#settled?.table === table && this.#settled.liveness === liveness && nowMs < this.#settled.untilMs) return
     if (this.#next(table) === null) {
-      this.#settled = { table, there, untilMs: nowMs + levelEveryMs }
+      this.#settled = { table, liveness, untilMs: nowMs + levelEveryMs }
       return
     }
     this.#planning = true
