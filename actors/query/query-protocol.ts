@@ -2,6 +2,7 @@
 // leaves, which read samples and run in stages on all workers, and the rest, which one worker evaluates as the coordinator.
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Labels } from '../../src/model/labels.ts'
+import type { Matcher } from '../../src/model/matcher.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { HiddenSteps, Leaf, PackedLeafResult, QueryCost } from '../../src/promql/engine.ts'
 
@@ -32,6 +33,8 @@ export type QueryRequest = Readonly<{
   /** See `PlanOptions`. */
   plainLeaves?: boolean
   promql: PromqlFeatures
+  /** Matchers that restrict the query to a tenant's series. */
+  scope?: readonly Matcher[] | undefined
   /** Time that the query has waited in the queue, for the statistics. */
   queuedMs: number
   /** False: the query fails if some samples cannot be read. */

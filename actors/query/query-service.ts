@@ -96,6 +96,8 @@ export type QueryInput = Readonly<{
   /** Whether the caller can take a streamed response; default: false. */
   isStreamed?: boolean
   bucket?: BucketOptions
+  /** Matchers that restrict the query to a tenant's series. */
+  scope?: readonly Matcher[]
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
 
@@ -248,6 +250,7 @@ export class QueryService {
     const limits = ceilings === null ? null : lowerLimits(ceilings, input.cost ?? noCostLimits, options.timeoutMs)
     return {
       query: input.query,
+      scope: input.scope,
       startMs: range.startMs,
       endMs: range.endMs,
       stepMs: range.stepMs,

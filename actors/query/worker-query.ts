@@ -321,6 +321,7 @@ function planOf(request: QueryRequest): Plan {
     defaultSubqueryStepMs: request.defaultSubqueryStepMs,
     plainLeaves: request.plainLeaves === true,
     features: promql,
+    scope: request.scope,
   })
 }
 

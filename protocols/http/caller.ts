@@ -12,4 +12,6 @@ export type CallerData = Readonly<{
   name: string
   credential: Credential
   rights: readonly Right[]
+  /** The tenants that the caller may read; null for everything. */
+  tenants: readonly string[] | null
 }>

@@ -9,6 +9,8 @@ export type Page = Readonly<{
   of?: string
   /** What a server must have to show the page. */
   needs?: 'samples' | 'alertmanager' | 'history' | 'hive' | 'monitors'
+  /** The page concerns the whole server, so tenants get no link to it. */
+  wholeServer?: boolean
   /** The file in src/ui/pages/, if it is not named like the page. */
   file?: string
 }>
@@ -25,15 +27,15 @@ export const pagesOfPrometheus: Pages = {
   silences: { title: 'Silences', place: 'main', needs: 'alertmanager' },
   rules: { title: 'Rules', place: 'main', needs: 'samples' },
   targets: { title: 'Targets', place: 'main' },
-  monitors: { title: 'Monitors', place: 'main', needs: 'monitors' },
-  cluster: { title: 'Hive', place: 'main', needs: 'hive' },
+  monitors: { title: 'Monitors', place: 'main', needs: 'monitors', wholeServer: true },
+  cluster: { title: 'Hive', place: 'main', needs: 'hive', wholeServer: true },
   'service-discovery': { title: 'Discovery', place: 'more' },
   'alertmanager-discovery': { title: 'Alertmanagers', place: 'more' },
-  status: { title: 'Status', place: 'more' },
-  'tsdb-status': { title: 'Storage', place: 'more', needs: 'samples' },
-  history: { title: 'History', place: 'more', needs: 'history' },
-  flags: { title: 'Flags', place: 'more' },
-  config: { title: 'Configuration', place: 'more' },
+  status: { title: 'Status', place: 'more', wholeServer: true },
+  'tsdb-status': { title: 'Storage', place: 'more', needs: 'samples', wholeServer: true },
+  history: { title: 'History', place: 'more', needs: 'history', wholeServer: true },
+  flags: { title: 'Flags', place: 'more', wholeServer: true },
+  config: { title: 'Configuration', place: 'more', wholeServer: true },
 }
 
 export const pagesOfAlertmanager: Pages = {

@@ -50,6 +50,9 @@ const pointsPerStep = 1_000
 /** The most samples of target_info per request, for resources whose data points are far apart. */
 const infosMax = 1_000
 
+/** Rejects one data point, whose labels are outside of the request's scope. */
+class OutsideOfScope extends Error {}
+
 export class OtlpDecoder extends WriteDecoder {
   readonly zeros = new StartZeros()
   /** The generated samples of target_info. They are appended separately, because their rejection is no rejection of a data point. */
@@ -99,7 +102,7 @@ export class OtlpDecoder extends WriteDecoder {
   *steps(bytes: Uint8Array, nowMs: number): Steps {
     const { reader, naming } = this
     this.begin(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), bytes.length, nowMs, 0)
-    naming.begin(reader, nowMs)
+    naming.begin(reader, nowMs, this.cache.partition)
     this.#nowMs = nowMs
     this.streams.begin(nowMs)
     this.zeros.clear()
@@ -226,7 +229,14 @@ export class OtlpDecoder extends WriteDecoder {
         }
         this.#key.length = this.#prefixLength
         const problemsBefore = this.problemCount
-        this.#readPoint(kind, reader.span())
+        const end = reader.span()
+        try {
+          this.#readPoint(kind, end)
+        } catch (thrown) {
+          if (!(thrown instanceof OutsideOfScope)) throw thrown
+          this.refuse(thrown.message + this.#forMetric())
+          reader.at = end
+        }
         if (this.problemCount === problemsBefore) this.pointsTaken++
         reader.end = dataEnd
         points++
@@ -371,7 +381,9 @@ export class OtlpDecoder extends WriteDecoder {
     const known = this.known(key)
     if (known >= 0) return known
     const labels = this.naming.labelsOf(this.#metric, { start: this.#start, end: this.#end }, part, bound)
-    return this.openBytes(labels, key.bytes, key.view, 0, key.length)
+    const handle = this.openBytes(labels, key.bytes, key.view, 0, key.length)
+    if (handle < 0) throw new OutsideOfScope(this.lastFault)
+    return handle
   }
 
   /**

@@ -74,7 +74,9 @@ export class Naming {
     return this.#labels.collisions
   }
 
-  begin(reader: ProtoReader, nowMs: number): void {
+  /** @param partition of the request's tenant. All keys begin with the number of a context, so it also separates the sums of deltas. */
+  begin(reader: ProtoReader, nowMs: number, partition: number): void {
+    this.#contexts.partition = partition
     this.#reader = reader
     this.#contexts.begin(nowMs)
     this.#labels.collisions.clear()

@@ -9,6 +9,7 @@ import type { MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 import { takeSlice, type SliceClock } from '../../src/base/slices.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
+import type { Scope } from '../../src/model/scope.ts'
 import { otlpTypes, type OtlpOutcome } from './response.ts'
 import { OtlpDecoder, type OtlpOptions } from './decoder.ts'
 import { protobufOfJson } from './json.ts'
@@ -52,7 +53,7 @@ export class OtlpReceiver {
   }
 
   /** Never rejects. The body must not change until the promise resolves. */
-  async receive(contentType: string, body: Uint8Array): Promise<OtlpOutcome> {
+  async receive(contentType: string, body: Uint8Array, scope: Scope | null = null): Promise<OtlpOutcome> {
     if (contentType !== json && contentType !== protobuf) {
       return refused(`unsupported content type: ${contentType}, supported: [${json}, ${protobuf}]`)
     }
@@ -71,6 +72,7 @@ export class OtlpReceiver {
     try {
       const bytes = contentType === json ? protobufOfJson(body) : body
       const decoder = this.#current()
+      decoder.restrictTo(scope)
       const { clock } = this.#deps
       const steps = decoder.steps(bytes, clock.nowMs())
       while (takeSlice(steps, clock) === null) await clock.sleep(0)

@@ -1,7 +1,7 @@
 // Finds the storage handle of a series by the raw bytes of its labels, as the sender wrote them: a log-structured cache in typed arrays.
 //
 //   table    Int32Array, open addressing: entry + 1, or 0
-//   entries  columns: position of the record, hash, handle, time of last use, the entry that was used next after it
+//   entries  columns: position of the record, hash, partition, handle, time of last use, the entry that was used next after it
 //   record   in segments of 1 MiB:  ┌ entry <u32> │ length <u32> │ bytes, padded to 4 ┐ …
 //
 // Senders repeat their series in the same order, so the entry that followed last time is compared first,
@@ -32,6 +32,7 @@ export class SeriesCache {
   #mask = 1023
   #offsets = new Uint32Array(256).fill(none)
   #hashes = new Uint32Array(256)
+  #partitions = new Uint32Array(256)
   #handles = new Uint32Array(256)
   #used = new Uint32Array(256)
   #successors = new Int32Array(256)
@@ -45,6 +46,8 @@ export class SeriesCache {
   #sweptAtMs = 0
   #nowMs = 0
   #nowSeconds = 0
+  /** Part of the key of all following calls: equal bytes in different partitions are different entries. */
+  partition = 0
   hits = 0
   misses = 0
   evictions = 0
@@ -88,7 +91,7 @@ export class SeriesCache {
     const entry = this.#successors[this.#last]!
     if (entry < 0) return -1
     const offset = this.#offsets[entry]!
-    if (offset === none) return -1
+    if (offset === none || this.#partitions[entry] !== this.partition) return -1
     const segment = this.#segments[offset >>> 20]!
     const at = offset & (segmentBytes - 1)
     const length = segment.view.getUint32(at + 4, true)
@@ -110,7 +113,7 @@ export class SeriesCache {
 
   /** The entry for exactly the bytes [start, end), or −1. */
   find(view: DataView, start: number, end: number): number {
-    const hash = hashOf(view, start, end, this.#options.seed)
+    const hash = hashOf(view, start, end, this.#options.seed + this.partition)
     const length = end - start
     for (let slot = hash & this.#mask; ; slot = (slot + 1) & this.#mask) {
       const entry = this.#table[slot]! - 1
@@ -118,7 +121,7 @@ export class SeriesCache {
         this.misses++
         return -1
       }
-      if (this.#hashes[entry] !== hash) continue
+      if (this.#hashes[entry] !== hash || this.#partitions[entry] !== this.partition) continue
       const offset = this.#offsets[entry]!
       const segment = this.#segments[offset >>> 20]!
       const at = offset & (segmentBytes - 1)
@@ -152,9 +155,10 @@ export class SeriesCache {
     segment.view.setUint32(at + 4, length, true)
     segment.bytes.set(bytes.subarray(start, end), at + headerBytes)
     segment.live += recordBytes(length)
-    const hash = hashOf(view, start, end, this.#options.seed)
+    const hash = hashOf(view, start, end, this.#options.seed + this.partition)
     this.#offsets[entry] = offset
     this.#hashes[entry] = hash
+    this.#partitions[entry] = this.partition
     this.#handles[entry] = handle
     this.#used[entry] = this.#nowSeconds
     this.#successors[entry] = -1
@@ -299,6 +303,7 @@ export class SeriesCache {
     offsets.set(this.#offsets)
     this.#offsets = offsets
     this.#hashes = growTo(this.#hashes, capacity)
+    this.#partitions = growTo(this.#partitions, capacity)
     this.#handles = growTo(this.#handles, capacity)
     this.#used = growTo(this.#used, capacity)
     const successors = new Int32Array(capacity)

@@ -3,6 +3,10 @@ import type { Appender, SeriesHandle } from '../../src/model/appender.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import { copyToSchema } from '../../src/model/histogram-arithmetic.ts'
 import { checkHistogram } from '../../src/model/histogram-check.ts'
+import { decodeLabels, labelBytes } from '../../src/model/label-bytes.ts'
+import { printLabels } from '../../src/model/labels.ts'
+import type { Scope } from '../../src/model/scope.ts'
+import { limits } from '../../src/base/limits.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { ProtoReader } from './protobuf.ts'
 import { LabelRanges } from './series-labels.ts'
@@ -13,6 +17,8 @@ import { WriteColumns } from './write-columns.ts'
 const aheadMaxMs = 10 * 60_000
 /** The number of problems that an answer describes; further ones are only counted. */
 const problemsMax = 20
+/** The number of scopes whose cache partitions are remembered. Series of forgotten ones are opened again. */
+const partitionsMax = 10_000
 
 export const tooFarAhead = 'out of bounds: timestamp is too far in the future'
 
@@ -38,10 +44,24 @@ export abstract class WriteDecoder {
   protected timeMaxMs = 0
   /** Handles that the cache does not keep. They are released after the batch is appended. */
   #loose: SeriesHandle[] = []
+  #scope: Scope | null = null
+  /** The partitions of the cache by the text of their scopes. Numbers are never reused; 0 is that of unrestricted requests. */
+  readonly #partitions = new Map<string, number>()
+  #partitionLast = 0
 
   constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>) {
     this.appender = appender
     this.cache = new SeriesCache({ ...cache, release: (handle) => this.#loose.push(handle) })
+  }
+
+  /** Restricts the following messages to a scope. Each scope has its own partition of the cache, because tenants send equal bytes. */
+  restrictTo(scope: Scope | null): void {
+    this.#scope = scope
+    if (scope !== null && !this.#partitions.has(scope.text)) {
+      if (this.#partitions.size >= partitionsMax) this.#partitions.delete(this.#partitions.keys().next().value!)
+      this.#partitions.set(scope.text, ++this.#partitionLast)
+    }
+    this.cache.partition = scope === null ? 0 : this.#partitions.get(scope.text)!
   }
 
   /** Fills the columns from a message in bytes[start, end). After PromhiveError DECODE, the columns must not be used. */
@@ -94,11 +114,27 @@ export abstract class WriteDecoder {
     return this.openBytes(this.canonical.written(), key, keyView, start, end)
   }
 
-  /** Like `open`, for canonical label bytes that are known to be valid. */
+  /** Like `open`, for canonical label bytes that are known to be valid. All series of all protocols are opened here. */
   protected openBytes(labels: Uint8Array, key: Uint8Array, keyView: DataView, start: number, end: number): number {
-    const handle = this.appender.openBytes(labels)
+    const stored = this.#scope === null ? labels : this.#assigned(labels, this.#scope)
+    if (stored === null) return -1
+    const handle = this.appender.openBytes(stored)
     if (!this.cache.add(key, keyView, start, end, handle)) this.#loose.push(handle)
     return handle
+  }
+
+  /** The labels with those that the scope adds; null if the series is refused. */
+  #assigned(bytes: Uint8Array, scope: Scope): Uint8Array | null {
+    const labels = decodeLabels(bytes)
+    const assigned = scope.assign(labels)
+    if (assigned === null) this.lastFault = scope.refusal
+    else {
+      const stored = labelBytes(assigned)
+      if (assigned.length <= limits.labelsPerSeriesMax * 2 && stored.length <= limits.labelBytesPerSeriesMax) return stored
+      this.lastFault = `too many or too long labels with those of ${scope.text}`
+    }
+    if (this.firstInvalid === '') this.firstInvalid = `${this.lastFault}, got ${printLabels(labels).slice(0, 1_000)}`
+    return null
   }
 
   protected refuse(problem: string): void {

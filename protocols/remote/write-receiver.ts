@@ -10,6 +10,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { AppendResult, Appender } from '../../src/model/appender.ts'
+import type { Scope } from '../../src/model/scope.ts'
 import { ProtoReader } from './protobuf.ts'
 import { ReplicaAppender, type ReplicaOptions } from './replica-appender.ts'
 import type { SeriesCache } from './series-cache.ts'
@@ -134,7 +135,7 @@ export class WriteReceiver {
   }
 
   /** Never rejects. The caller may reuse `body` as soon as the call returns. */
-  receive(message: WriteMessage, body: Uint8Array): Promise<WriteOutcome> {
+  receive(message: WriteMessage, body: Uint8Array, scope: Scope | null = null): Promise<WriteOutcome> {
     noteWork('remote write')
     const second = message === 'io.prometheus.write.v2.Request'
     const decoder: WriteDecoder = second ? this.#v2 : this.#v1
@@ -143,7 +144,8 @@ export class WriteReceiver {
       const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
       decodeSnappy(body, start, length, this.#memory)
-      if (!second && length > wholeBytesMax) return this.#receiveInParts(length)
+      if (!second && length > wholeBytesMax) return this.#receiveInParts(length, scope)
+      decoder.restrictTo(scope)
       decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) return Promise.resolve(this.#failed(thrown, second))
@@ -163,7 +165,7 @@ export class WriteReceiver {
    * Decodes the message's fields separately.
    * Series before an invalid one are written, just like other samples of a request with rejected ones.
    */
-  async #receiveInParts(length: number): Promise<WriteOutcome> {
+  async #receiveInParts(length: number, scope: Scope | null): Promise<WriteOutcome> {
     const memory = this.#memory
     const view = this.#view
     this.#memory = new Uint8Array(1 << 16)
@@ -176,6 +178,8 @@ export class WriteReceiver {
       for (const end of partEnds(memory, length)) {
         await this.#options.pause?.()
         noteWork('remote write')
+        // another request may have used the decoder during the pause
+        this.#v1.restrictTo(scope)
         this.#v1.decode(memory, view, end, nowMs, start)
         this.#countInvalid(this.#v1)
         appends.push(this.#appendV1())

@@ -12,3 +12,6 @@ export function escapeQuery(text: string): string {
     .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
     .replaceAll('%20', '+')
 }
+
+/** A regular expression that matches exactly this text, like Go's `regexp.QuoteMeta`. */
+export const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')

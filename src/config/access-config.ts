@@ -3,7 +3,7 @@
 // A running server keeps the previous file if the new one is invalid. So deleting something to revoke access must never make the file
 // invalid: a grant may name a token that no longer exists, and its lists may be empty.
 import { rights, type Right } from '../../protocols/http/caller.ts'
-import { quote } from '../model/labels.ts'
+import { isLegacyLabelName, quote } from '../model/labels.ts'
 import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
@@ -46,42 +46,60 @@ const right = text({
   },
 })
 
+const tenant = text({ check: (value) => (value === '' ? 'a tenant must not be empty' : null) })
+const scopeLabel = text({
+  check: (value) => (isLegacyLabelName(value) && !value.startsWith('__') ? null : `${quote(value)} is not a label name such as tenant_id`),
+})
+
 const grant = struct('access.Grant', {
   users: field(names),
   groups: field(names),
   tokens: field(names),
   everyone: field(bool()),
   may: field(list(right, '[]string', 'a right must not be empty')),
+  scope: field(list(tenant, '[]string', 'a tenant must not be empty')),
 })
 
 const accessConfig = struct('access.Config', {
+  scope_label: field(scopeLabel),
   proxy: field(optional(proxy)),
   tokens: field(list(token, '[]access.Token', 'a token must not be empty')),
   grants: field(list(grant, '[]access.Grant', 'a grant must not be empty')),
 })
 
-/** Parses the text of an access file and finds all its problems at once. `config` is null if there are any. */
-export function parseAccessConfig(source: string, path: string) {
+/**
+ * Parses the text of an access file and finds all its problems at once. `config` is null if there are any.
+ * @param replicaLabels those of the server's flags.
+ */
+export function parseAccessConfig(source: string, path: string, replicaLabels: readonly string[] = []) {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
   const value = isNull(tree.root) ? accessConfig.defaults() : accessConfig.read(tree.root, reader, '')
-  if (value !== undefined && reader.problems.length === 0) check(value, reader)
+  if (value !== undefined && reader.problems.length === 0) check(value, reader, replicaLabels)
   if (value === undefined || reader.problems.length > 0) return { config: null, problems: reader.problems }
   const config = Object.freeze({
+    scopeLabel: value.scope_label,
     proxy: value.proxy && {
       from: value.proxy.from.map((one) => subnetOf(one)!),
       userHeader: value.proxy.user_header.toLowerCase(),
       groupsHeader: value.proxy.groups_header.toLowerCase(),
     },
     tokens: new Map(value.tokens.map((one) => [one.sha256.toLowerCase(), one.name])),
-    grants: value.grants.map(({ may, ...rest }) => ({ ...rest, rights: may as readonly Right[] })),
+    grants: value.grants.map((one) => {
+      const { may, scope, ...callers } = one
+      // A scope whose last tenant was deleted grants nothing, not everything.
+      return { ...callers, rights: may as readonly Right[], tenants: reader.hasKey(one, 'scope') ? scope : null }
+    }),
   })
   return { config, problems: [] }
 }
 
 /** Checks what depends on several values, or on whether a key is present. */
-function check(config: ValueOf<typeof accessConfig>, reader: Reader): void {
+function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabels: readonly string[]): void {
+  if (config.scope_label !== '' && replicaLabels.includes(config.scope_label)) {
+    reader.problemIn(config, 'scope_label', `${quote(config.scope_label)} is a replica label, so the series of all tenants would be merged`)
+  }
   // An empty file is usually one that an editor is just writing.
   if (!reader.hasKey(config, 'grants')) reader.problemIn(config, null, 'grants is missing; `grants: []` denies everything')
   if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
@@ -98,6 +116,9 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader): void {
       reader.problemIn(one, null, 'a grant needs one of: users, groups, tokens, everyone')
     }
     if (!reader.hasKey(one, 'may')) reader.problemIn(one, null, `may is missing: a list of ${rights.join(', ')}`)
+    if (!reader.hasKey(one, 'scope')) continue
+    if (config.scope_label === '') reader.problemIn(one, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
+    if (one.may.includes('admin')) reader.problemIn(one, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
   }
 }
 

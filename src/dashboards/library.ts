@@ -74,15 +74,20 @@ export class DashboardLibrary {
   /**
    * @param metrics list only dashboards that show one of these, those with the most first; empty: list all.
    * @param exists returns which of the metrics that built-in dashboards need exist.
+   * @param jobs the jobs that the caller may see, as for `open` and `file`. Default: all.
    */
-  async list(metrics: ReadonlySet<string>, exists: (metrics: readonly string[]) => Promise<ReadonlySet<string>>): Promise<DashboardList> {
+  async list(
+    metrics: ReadonlySet<string>,
+    exists: (metrics: readonly string[]) => Promise<ReadonlySet<string>>,
+    jobs = this.#jobs,
+  ): Promise<DashboardList> {
     await this.refresh()
     const there = await exists([...new Set(this.#own.flatMap(({ needs }) => needs))])
     const { entries: all, problems } = this.#entries()
     const entries = all.filter(({ needs }) => needs.length === 0 || needs.some((name) => there.has(name)))
     if (metrics.size === 0) {
-      const jobs = (await this.#jobs.list()).slice(0, jobsMax).map(jobEntry)
-      return { dashboards: [...entries.map(({ listed }) => listed), ...jobs], problems }
+      const ofJobs = (await jobs.list()).slice(0, jobsMax).map(jobEntry)
+      return { dashboards: [...entries.map(({ listed }) => listed), ...ofJobs], problems }
     }
     const matching = entries
       .map(({ listed, metrics: own }) => ({ listed, count: [...metrics].filter((name) => own.has(name)).length }))
@@ -99,17 +104,17 @@ export class DashboardLibrary {
   }
 
   /** Throws NOT_FOUND. */
-  async open(uid: string): Promise<Omit<DashboardData, 'scrapeInterval'>> {
-    const { document, listed } = await this.#document(uid)
+  async open(uid: string, jobs = this.#jobs): Promise<Omit<DashboardData, 'scrapeInterval'>> {
+    const { document, listed } = await this.#document(uid, jobs)
     return dashboardOf(document.dashboard, listed)
   }
 
   /** The dashboard as a file for Grafana. Throws NOT_FOUND. */
-  async file(uid: string): Promise<string> {
-    return JSON.stringify((await this.#document(uid)).document.dashboard, null, 2)
+  async file(uid: string, jobs = this.#jobs): Promise<string> {
+    return JSON.stringify((await this.#document(uid, jobs)).document.dashboard, null, 2)
   }
 
-  async #document(uid: string): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
+  async #document(uid: string, jobs: Jobs): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
     await this.refresh()
     for (const [path, { stamp, entries, source }] of this.#known) {
       const entry = entries.find(({ listed }) => listed.uid === uid)
@@ -119,14 +124,14 @@ export class DashboardLibrary {
       const document = this.#opened.documents[entry.at]
       if (document !== undefined) return { document, listed: entry.listed }
     }
-    if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length))
+    if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), jobs)
     const own = this.#ownEntries.find(({ listed }) => listed.uid === uid)
     if (own === undefined) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
     return { document: { name: '', folder: '', dashboard: this.#own[own.at]!.dashboard }, listed: own.listed }
   }
 
-  async #ofJob(job: string): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
-    const { names, types } = await this.#jobs.metrics(job)
+  async #ofJob(job: string, jobs: Jobs): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
+    const { names, types } = await jobs.metrics(job)
     if (names.length === 0) throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
     return { document: { name: '', folder: '', dashboard: jobDashboard(job, names, types) }, listed: jobEntry(job) }
   }

@@ -5,6 +5,7 @@
 //
 // A label is added only where something above needs it, because it costs time for each series.
 // Series that have the label already, such as those of other servers, keep theirs.
+import { escapeRegex } from '../base/escapes.ts'
 import { labelPairs, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatcher } from '../model/matching.ts'
@@ -122,13 +123,9 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   const [isOwn, isAbsent] = [compiled.matches(own), compiled.matches('')]
   if (isOwn === isAbsent) return [matcher]
   if (isAbsent) return [matcher, { name, kind: '!=', value: '' }]
-  if (!compiled.isNegative) return [{ name, kind: '=~', value: `(?:${kind === '=' ? escaped(value) : value})|` }]
+  if (!compiled.isNegative) return [{ name, kind: '=~', value: `(?:${kind === '=' ? escapeRegex(value) : value})|` }]
   // an absent label is excluded, and must not be any more
-  const excluded = compiled.setMatches?.filter((text) => text !== '').map(escaped)
+  const excluded = compiled.setMatches?.filter((text) => text !== '').map(escapeRegex)
   if (excluded === undefined) return [matcher]
   return excluded.length === 0 ? [] : [{ name, kind: '!~', value: excluded.join('|') }]
-}
-
-function escaped(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 }

@@ -1,6 +1,8 @@
 // Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value is in URL-safe
 // base64. This is the only way to write a value that is empty or has a slash. Source: pushgateway handler/push.go.
-import { isLegacyLabelName, quote } from '../model/labels.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { isLegacyLabelName, labelPairs, labelsFrom, quote } from '../model/labels.ts'
+import type { Scope } from '../model/scope.ts'
 
 /** Sorted by name. */
 export type GroupLabels = ReadonlyMap<string, string>
@@ -18,8 +20,7 @@ export function readGroupPath(parts: readonly string[], utf8Names: boolean): Gro
     const isPacked = parts[i]!.endsWith(base64Suffix)
     const written = isPacked ? parts[i]!.slice(0, -base64Suffix.length) : parts[i]!
     const name = utf8Names ? unescapeName(written) : written
-    if (name === '' || name.startsWith('__') || (!utf8Names && !isLegacyLabelName(name)))
-      return { problem: `improper label name ${quote(name)}` }
+    if (!isProperName(name, utf8Names)) return { problem: `improper label name ${quote(name)}` }
     const value = isPacked ? decodeBase64(parts[i + 1]!) : parts[i + 1]!
     if (value === null) {
       const where = name === 'job' ? 'in job name' : 'for label'
@@ -29,8 +30,27 @@ export function readGroupPath(parts: readonly string[], utf8Names: boolean): Gro
     if (name === 'job' && value === '') return { problem: 'job name is required' }
     labels.set(name, value)
   }
-  return { labels: new Map([...labels].sort(([a], [b]) => (a < b ? -1 : 1))) }
+  return { labels: sorted(labels) }
 }
+
+/**
+ * Adds the labels of a scope to those of a group, so that tenants with equal paths have separate groups.
+ * The labels of a group replace those in the pushed metrics, so all of these stay in the scope.
+ * Throws FORBIDDEN if the path names another tenant.
+ */
+export function groupInScope(labels: GroupLabels, scope: Scope, utf8Names: boolean): GroupLabels {
+  const improper = scope.matchers.find(({ name }) => !isProperName(name, utf8Names))
+  if (improper !== undefined) throw new PromhiveError('BAD_REQUEST', `improper label name ${quote(improper.name)}`)
+  const assigned = scope.assign(labelsFrom(labels))
+  if (assigned === null) throw new PromhiveError('FORBIDDEN', scope.refusal)
+  // Unlike a label set, a group keeps empty values.
+  return sorted(new Map([...labels, ...labelPairs(assigned)]))
+}
+
+const isProperName = (name: string, utf8Names: boolean): boolean =>
+  name !== '' && !name.startsWith('__') && (utf8Names || isLegacyLabelName(name))
+
+const sorted = (labels: GroupLabels): GroupLabels => new Map([...labels].sort(([a], [b]) => (a < b ? -1 : 1)))
 
 /** Decodes base64 with or without padding; `=` alone is the empty text. */
 function decodeBase64(text: string): string | null {

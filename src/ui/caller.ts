@@ -5,3 +5,6 @@ import type { CallerData, Right } from '../../protocols/http/caller.ts'
 export const caller = JSON.parse(document.documentElement.dataset['caller'] ?? 'null') as CallerData | null
 
 export const may = (right: Right): boolean => caller?.rights.includes(right) ?? true
+
+/** Whether the caller sees only the data of some tenants. */
+export const isTenant = caller !== null && caller.tenants !== null

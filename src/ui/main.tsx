@@ -3,7 +3,7 @@ import { Fragment, render, type ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, goTo, serves, useAddress } from './address.ts'
-import { caller, may } from './caller.ts'
+import { caller, isTenant, may } from './caller.ts'
 import { useClockOffset } from './clock.ts'
 import { hasAlertmanager, hasHistory, isHive, showsAlertmanager, useFlags } from './flags.ts'
 import { useKeyboard } from './keyboard.ts'
@@ -21,6 +21,8 @@ import { ownAlertmanager } from './where-alertmanagers-are.ts'
 const consoles = document.documentElement.dataset['consoles']
 /** The title of this server. */
 const serverTitle = document.title
+
+const allowedPages = Object.entries(pages).filter(([, { wholeServer }]) => !isTenant || wholeServer !== true)
 
 type Dialog = Readonly<{ Body: ComponentType<{ close: () => void }> }>
 
@@ -49,7 +51,7 @@ function App() {
   const openHelp = (): void => void import('./parts/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
   const openPalette = (): void =>
     void import('./parts/palette.tsx').then(({ Palette }) => {
-      const commands = Object.entries(pages)
+      const commands = allowedPages
         .filter(([, { place }]) => place !== 'hidden')
         .map(([link, { title: text }]) => ({ kind: 'Page', text, link }))
       setDialog({ Body: ({ close }) => <Palette pages={commands} close={close} /> })
@@ -68,7 +70,7 @@ function App() {
     hive: isHive(flags),
     monitors: flags?.['kubernetes.monitors'] === 'true',
   }
-  const links = Object.entries(pages).filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
+  const links = allowedPages.filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
   const isElsewhere = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
   const more = links.filter(([, { place }]) => place === 'more')
   return (

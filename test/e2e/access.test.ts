@@ -2,8 +2,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { allRoutes, basic, bearer, isOfHive, password, silenceOf, startGuarded, tokenLine, tokenOf } from '../support/access.ts'
-import { natsMissing } from '../support/nats/server.ts'
+import { allRoutes, basic, bearer, isOfHive, password, shapes, silenceOf, startGuarded, tokenLine, tokenOf } from '../support/access.ts'
 import { until } from '../support/processes.ts'
 import { ServerHome } from '../support/server.ts'
 
@@ -16,7 +15,6 @@ const access = {
     { users: ['alice'], groups: ['on-call', 'Büro'], may: ['read', 'silence'] },
   ],
 }
-const shapes = [['a lone node', 1], ...(process.env.LONG && natsMissing === '' ? [['a hive', 2]] : [])]
 
 /** A GET from another address of loopback. */
 async function getFrom(localAddress, url, headers) {

@@ -8,7 +8,7 @@ import { parsePushgatewayFlags } from '../../src/config/pushgateway-flags.ts'
 import { PushgatewayServer } from '../../src/server/pushgateway/server.ts'
 import { startAlertmanager } from './alertmanager/alertmanager.ts'
 import { startRig } from './fake-api-backend.ts'
-import { startNats } from './nats/server.ts'
+import { natsMissing, startNats } from './nats/server.ts'
 import { freePort, until } from './processes.ts'
 import { ServerHome } from './server.ts'
 
@@ -17,6 +17,9 @@ export const tokenLine = (name) => ({ name, sha256: hash('sha256', tokenOf(name)
 export const bearer = (name) => ({ Authorization: `Bearer ${tokenOf(name)}` })
 export const basic = (user, password) => ({ Authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` })
 export const password = 'correct horse'
+
+/** Names and numbers of nodes for `describe.each`. */
+export const shapes = [['a lone node', 1], ...(process.env.LONG && natsMissing === '' ? [['a hive', 2]] : [])]
 
 const alertmanagerConfig = JSON.stringify({
   route: { receiver: 'nobody', group_by: ['alertname'], group_wait: '0s' },

@@ -76,6 +76,7 @@ export class FakeBackend implements ApiBackend {
   otlp: ApiBackend['otlp'] = null
   consoles: ApiBackend['consoles'] = null
   readonly dashboards: ApiBackend['dashboards'] = {
+    over: () => this.dashboards,
     list: (metrics) => this.#ask('dashboards', metrics, { dashboards: [], problems: [] }),
     open: (uid) =>
       uid === 'known'

@@ -20,11 +20,12 @@ type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
 export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Route[] {
   return [
-    { methods: ['GET'], path: '/api/v2/alerts', right: 'read', handler: ({ form }) => listAlerts(backend, form, clock) },
+    { methods: ['GET'], path: '/api/v2/alerts', right: 'read', forTenants: true, handler: ({ form }) => listAlerts(backend, form, clock) },
     {
       methods: ['POST'],
       path: '/api/v2/alerts',
       right: 'write',
+      forTenants: true,
       ownBody: true,
       handler: async ({ raw }) => {
         const problems = await backend.post(await readAlerts(await readJson(raw, 'alerts'), clock))
@@ -32,7 +33,13 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
         return empty()
       },
     },
-    { methods: ['GET'], path: '/api/v2/alerts/groups', right: 'read', handler: ({ form }) => listGroups(backend, form, clock) },
+    {
+      methods: ['GET'],
+      path: '/api/v2/alerts/groups',
+      right: 'read',
+      forTenants: true,
+      handler: ({ form }) => listGroups(backend, form, clock),
+    },
   ]
 }
 

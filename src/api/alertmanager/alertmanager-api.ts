@@ -16,6 +16,7 @@ import { silenceRoutes } from './silence-routes.ts'
 import { pageRoutes } from './page-routes.ts'
 import type { RpcLimits } from './rpc/calls.ts'
 import { rpcRoutes } from './rpc/routes.ts'
+import { withScopes } from './scoped-backend.ts'
 import { processRoutes, statusRoutes, type VersionInfo } from './status-routes.ts'
 
 export type AlertmanagerApiOptions = Readonly<{
@@ -78,10 +79,12 @@ export function alertmanagerSurface(
     return json(messageOf(thrown), 500)
   }
   const routes: Route[] = [
-    ...alertRoutes(backend, tools.clock),
-    ...silenceRoutes(backend),
-    ...statusRoutes(backend, options.versionInfo),
-    ...explainRoutes(backend),
+    ...withScopes(backend, (own) => [
+      ...alertRoutes(own, tools.clock),
+      ...silenceRoutes(own),
+      ...statusRoutes(own, options.versionInfo),
+      ...explainRoutes(own),
+    ]),
     ...processRoutes(backend, countedScrapes(metrics, tools.gather)),
     ...pageRoutes(options.application),
     {

@@ -17,9 +17,9 @@ export interface AlertmanagerBackend {
   /** Sorted as in the configuration. */
   readonly receivers: readonly Readonly<{ name: string; labels: Readonly<Record<string, string>> }>[]
   readonly tree: Route
-  readonly silences: Silences
+  readonly silences: Pick<Silences, 'get' | 'all' | 'set' | 'expire'>
   readonly peer: Peer
-  readonly decisions: Decisions
+  readonly decisions: Pick<Decisions, 'groups'>
   /** Current problems that the web application shows above every page. */
   readonly notices: ReadonlySet<string>
   /** All unresolved alerts, in no particular order. */

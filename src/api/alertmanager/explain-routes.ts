@@ -22,6 +22,7 @@ import type { Route as AlertRoute } from '../../alerting/routing/route.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, labelsToObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
+import type { Scope } from '../../model/scope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'
@@ -35,11 +36,19 @@ const historyMax = 200
 
 export function explainRoutes(backend: AlertmanagerBackend): Route[] {
   return [
-    { methods: ['GET'], path: '/api/promhive/decisions', right: 'read', api: true, handler: ({ form }) => json(explain(backend, form)) },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/decisions',
+      right: 'read',
+      forTenants: true,
+      api: true,
+      handler: ({ form }) => json(explain(backend, form)),
+    },
     {
       methods: ['GET'],
       path: '/api/promhive/groups',
       right: 'read',
+      forTenants: true,
       api: true,
       handler: () => json(backend.groups().map((group) => groupJson(backend, group))),
     },
@@ -58,10 +67,18 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       methods: ['GET'],
       path: '/api/promhive/receivers',
       right: 'read',
+      forTenants: true,
       api: true,
-      handler: ({ form }) => json(receiversOf(backend, form)),
+      handler: ({ form, scope }) => json(receiversOf(backend, form, scope)),
     },
-    { methods: ['GET'], path: '/api/promhive/history', right: 'read', api: true, handler: ({ form }) => json(history(backend, form)) },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/history',
+      right: 'read',
+      forTenants: true,
+      api: true,
+      handler: ({ form }) => json(history(backend, form)),
+    },
   ]
 }
 
@@ -84,7 +101,7 @@ function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   }
 }
 
-function receiversOf({ tree }: AlertmanagerBackend, form: Form) {
+function receiversOf({ tree }: AlertmanagerBackend, form: Form, scope: Scope | null) {
   let labels: unknown
   try {
     labels = JSON.parse(form.first('labels'))
@@ -93,7 +110,10 @@ function receiversOf({ tree }: AlertmanagerBackend, form: Form) {
   }
   if (typeof labels !== 'object' || labels === null || !Object.values(labels).every((value) => typeof value === 'string'))
     throw new PromhiveError('BAD_REQUEST', 'labels must be a JSON object with texts')
-  return tree.match(labelsFromObject(labels as Record<string, string>)).map((route) => {
+  const given = labelsFromObject(labels as Record<string, string>)
+  const assigned = scope === null ? given : scope.assign(given)
+  if (assigned === null) throw new PromhiveError('FORBIDDEN', `this request may only see the routes of ${scope!.text}`)
+  return tree.match(assigned).map((route) => {
     const way: string[] = []
     for (let one: AlertRoute | null = route; one !== null; one = one.parent) way.unshift(printMatchers(one.matchers))
     const { receiver, groupBy, groupWaitMs, groupIntervalMs, repeatIntervalMs, muteTimeIntervals, activeTimeIntervals } = route

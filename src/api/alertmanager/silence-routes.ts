@@ -21,11 +21,18 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
   const path = '/api/v2/silence/:id'
   const label = '/api/v2/silence/{silenceID}'
   return [
-    { methods: ['GET'], path: '/api/v2/silences', right: 'read', handler: ({ form }) => json(listSilences(backend, form)) },
+    {
+      methods: ['GET'],
+      path: '/api/v2/silences',
+      right: 'read',
+      forTenants: true,
+      handler: ({ form }) => json(listSilences(backend, form)),
+    },
     {
       methods: ['POST'],
       path: '/api/v2/silences',
       right: 'silence',
+      forTenants: true,
       ownBody: true,
       handler: async ({ raw, caller, audited }) => {
         const draft = readSilence(await readJson(raw, 'silence'), backend)
@@ -41,6 +48,7 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       methods: ['GET'],
       path,
       right: 'read',
+      forTenants: true,
       label,
       handler: ({ parameters }) => {
         const silence = silences.get(idOf(parameters['id']!))
@@ -51,6 +59,7 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       methods: ['DELETE'],
       path,
       right: 'silence',
+      forTenants: true,
       label,
       handler: async ({ parameters }) => {
         const id = idOf(parameters['id']!)

@@ -30,18 +30,20 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
     }
   }
   return [
-    { methods: ['GET'], path: '/api/v2/status', right: 'read', handler: () => json(status()) },
+    { methods: ['GET'], path: '/api/v2/status', right: 'read', forTenants: true, handler: () => json(status()) },
     // entries have the shape of those of Prometheus' /api/v1/notifications, so that the web application shows both alike
     {
       methods: ['GET'],
       path: '/api/promhive/notices',
       right: 'read',
+      forTenants: true,
       handler: () => json(Array.from(backend.notices, (text) => ({ text, active: true }))),
     },
     {
       methods: ['GET'],
       path: '/api/v2/receivers',
       right: 'read',
+      forTenants: true,
       handler: ({ form }) => {
         const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
         return json(

@@ -10,14 +10,16 @@ import type { Logger } from '../../base/logger.ts'
 import { releasePages } from '../../base/shared-pages.ts'
 import type { Span, Tracer } from '../../base/span.ts'
 import { Caller } from './access/caller.ts'
-import { demandRight, type AccessGuard } from './access/guard.ts'
+import type { AccessGuard } from './access/guard.ts'
+import { RequestScopes } from './access/request-scope.ts'
+import { demandRight, isAudited } from './access/rights.ts'
 import { loginRoutes } from './access/login-routes.ts'
 import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
 import { failure, type ApiResponse } from './envelope.ts'
 import { Form, readForm } from './form.ts'
 import { byteLength, compress, send } from './responder.ts'
 import type { ResponseMemory } from './response-memory.ts'
-import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Observer, type Route, type Streaming, type Surface } from './routes.ts'
+import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Handler, type Observer, type Route, type Surface } from './routes.ts'
 
 declare module 'fastify' {
   /** All properties of the route, with the defaults of `label`, `api` and `compress` filled in. Empty if no route matches. */
@@ -46,6 +48,10 @@ export type RouteDependencies = Readonly<{
   access: AccessGuard | null
 }>
 type Options = Readonly<{ surface: Surface; dependencies: RouteDependencies }>
+/** A request whose scope is yet to be set. */
+type PendingRequest = Omit<ApiRequest, 'scope'> & { scope: ApiRequest['scope'] }
+type Authorize = (route: Route, request: PendingRequest) => ReturnType<Handler>
+type ServeContext = RouteDependencies & Readonly<{ prefix: string; authorize: Authorize }>
 
 export async function routesPlugin(app: FastifyInstance, { surface, dependencies }: Options): Promise<void> {
   const prefix = prefixOf(surface)
@@ -60,6 +66,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
     else send(reply, response)
   })
 
+  const authorize = authorizer(new RequestScopes(surface, dependencies.logger), access)
   // A flag may give a route the path of another one. Fastify rejects duplicates, so only the last one is registered.
   const unique = new Map<string, RouteOptions>()
   const add = (route: Route, url: string, constraints = {}): void => {
@@ -67,8 +74,8 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
     const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
     for (const method of route.methods) {
       const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }
-      const handler = (request: FastifyRequest, reply: FastifyReply) =>
-        serve(route, url === route.path ? '' : prefix, dependencies, request, reply)
+      const context = { ...dependencies, authorize, prefix: url === route.path ? '' : prefix }
+      const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, context, request, reply)
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
   }
@@ -137,32 +144,25 @@ function identifyCallers(app: FastifyInstance, access: AccessGuard): void {
   })
 }
 
-/** Calls the handler if the caller has the route's right, and writes changes to the audit log. */
-async function authorized(route: Route, request: ApiRequest, caller: Caller, access: AccessGuard): Promise<ApiResponse | Streaming> {
-  const details = () => {
-    const parameters = JSON.stringify(request.form.entries())
-    return { ...(parameters !== '{}' && { parameters }), ...request.audited }
+/** Returns the function through which every handler is called: it checks the right, sets the scope, and writes the audit log. */
+function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authorize {
+  const call: Authorize = (route, request) => {
+    if (request.caller !== null) demandRight(request.caller, route)
+    request.scope = scopes.of(request, route)
+    return route.handler(request)
   }
-  try {
-    demandRight(caller, route)
-    const response = await route.handler(request)
-    access.audit(request.raw, route, caller, typeof response === 'function' ? 200 : response.status, details)
-    return response
-  } catch (thrown) {
-    access.audit(request.raw, route, caller, thrown, details)
-    throw thrown
-  }
+  if (access === null) return call
+  return (route, request) => (isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request))
 }
 
 /** Calls the handler of a route and sends its response. */
-async function serve(route: Route, prefix: string, dependencies: RouteDependencies, request: FastifyRequest, reply: FastifyReply) {
-  const { logger, memory, access } = dependencies
+async function serve(route: Route, { logger, memory, prefix, authorize }: ServeContext, request: FastifyRequest, reply: FastifyReply) {
   const { raw, method, cancellation, caller } = request
   const { path, query } = splitUrl(request.url)
   const form = new Form()
   if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) form.add(query)
   else await readForm(raw, form, query)
-  const apiRequest: ApiRequest = {
+  const response = await authorize(route, {
     method,
     path: path.slice(prefix.length),
     query,
@@ -174,6 +174,7 @@ async function serve(route: Route, prefix: string, dependencies: RouteDependenci
     },
     remoteAddress: raw.socket.remoteAddress ?? '',
     caller,
+    scope: null,
     audited: {},
     cancellation,
     get signal() {
@@ -181,8 +182,7 @@ async function serve(route: Route, prefix: string, dependencies: RouteDependenci
     },
     span: request.span,
     raw,
-  }
-  const response = await (access === null || caller === null ? route.handler(apiRequest) : authorized(route, apiRequest, caller, access))
+  })
   const isClosed = cancellation.aborted || reply.raw.destroyed
   if (typeof response === 'function') {
     try {

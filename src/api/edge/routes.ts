@@ -3,6 +3,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Right } from '../../../protocols/http/caller.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Span } from '../../base/span.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { Scope } from '../../model/scope.ts'
 import type { Caller } from './access/caller.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Form } from './form.ts'
@@ -37,6 +39,8 @@ export type Surface = Readonly<{
   errorResponse: (thrown: unknown, isApi: boolean) => ApiResponse
   /** Returns the response for an unknown path below `apiPrefix`, or for a method that the path doesn't support. */
   notFound: (path: string, method: string, allowed: readonly string[]) => ApiResponse
+  /** Parses the selector in `extra_filters[]`, or throws. Without this function, the parameter is refused. */
+  parseSelector?: (text: string) => readonly Matcher[]
   /** Called once for each route and method. */
   observer: (label: string, method: string) => Observer
 }>
@@ -71,6 +75,8 @@ export type ApiRequest = Readonly<{
   remoteAddress: string
   /** Null without an access file, and on routes that are open to everybody. */
   caller: Caller | null
+  /** The series, alerts and silences to which the request is restricted; null for all. Only routes with `forTenants` get a scope. */
+  scope: Scope | null
   /** Fields that the handler adds to the request's line in the audit log. */
   audited: Record<string, string>
   /** Is cancelled when the client disconnects. */
@@ -97,6 +103,11 @@ export type Route = Readonly<{
    * `none`: the route is open to everybody. A program with a route that lacks this field does not start.
    */
   right: Right | 'login' | 'none'
+  /**
+   * The route applies the request's scope (access/scoped-routes.ts), or its response is the same for all tenants and reveals nothing about
+   * them. Without this, restricted requests get status 403, unless `right` is `login` or `none`.
+   */
+  forTenants?: boolean
   /** The label `handler` of the request metrics, as in Prometheus. Default: `path`. */
   label?: string
   handler: Handler

@@ -25,12 +25,14 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       readsOnly: true,
       path: '/api/promhive/query_parts',
       right: 'read',
+      forTenants: true,
       handler: ({ form }) => success(language.parts(form.first('query'))),
     },
     {
       methods: ['GET'],
       path: '/api/promhive/alert_counts',
       right: 'read',
+      forTenants: true,
       api: true,
       handler: async () => {
         const targetsDown = (await targets.active()).reduce((sum, { health }) => sum + Number(health === 'down'), 0)
@@ -57,6 +59,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       methods: ['GET'],
       path: '/api/promhive/discovered',
       right: 'read',
+      forTenants: true,
       api: true,
       handler: async ({ form }) => success(discoveredCounts(await targets.active(), await targets.dropped(), form.first('search'))),
     },
@@ -101,6 +104,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       methods: [method],
       path: `/alertmanager${path}`,
       right,
+      forTenants: right === 'silence',
       ...(ownBody && { ownBody }),
       handler: (request) => {
         // Permission to read the server does not include permission to silence alerts, unless an access file has granted it.
@@ -120,6 +124,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
         methods: ['GET'],
         path: '/alertmanager/*',
         right: 'read',
+        forTenants: true,
         label: '/alertmanager/*path',
         api: true,
         handler: (request) => alertmanager(`GET /${request.parameters['*'] ?? ''}`)?.(request) ?? notFound(),

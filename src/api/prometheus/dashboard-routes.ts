@@ -1,9 +1,19 @@
 // Dashboards for the web application: the list, and single dashboards, either for display or as a file for Grafana.
 import { createHash } from 'node:crypto'
+import type { RuleGroupStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import type { DashboardData, DashboardList } from '../../../protocols/http/dashboards.ts'
+import type { Matcher } from '../../model/matcher.ts'
 import { success } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
+
+/** The data that decides which built-in dashboards exist, and what they contain. */
+export type DashboardSource = Readonly<{
+  ruleGroups: () => Promise<readonly RuleGroupStatus[]>
+  /** Values of a label in all matching series. */
+  labelValues: (label: string, matchers: readonly Matcher[]) => Promise<readonly string[]>
+  metadata: () => Promise<readonly TargetMetadata[]>
+}>
 
 export interface DashboardsBackend {
   /** @param metrics returns only dashboards with at least one of these metrics, sorted by their number; [] for all dashboards. */
@@ -12,13 +22,15 @@ export interface DashboardsBackend {
   open(uid: string): Promise<DashboardData>
   /** The dashboard as a file for Grafana. */
   file(uid: string): Promise<string>
+  /** The same files, with built-in dashboards for other data. */
+  over(source: DashboardSource): DashboardsBackend
 }
 
 type Edge = EdgeOf<Readonly<{ dashboards: DashboardsBackend }>>
 
 export function dashboardRoutes({ backend }: Edge): Route[] {
   const { dashboards } = backend
-  const own = { methods: ['GET'], api: true, serverOnly: true }
+  const own = { methods: ['GET'], api: true, serverOnly: true, forTenants: true }
   return [
     {
       ...own,

@@ -13,6 +13,7 @@ export function featureRoute({ backend, options }: Edge): ApiRoute {
     methods: get,
     path: '/api/v1/features',
     right: 'read',
+    forTenants: true,
     openapi: {
       tag: 'features',
       id: 'get-features',

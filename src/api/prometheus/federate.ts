@@ -24,8 +24,8 @@ const protobufRowBytes = 600
 
 const isTemporary = ({ code }: PromhiveError): boolean => code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT'
 
-export function federateRoute(edge: Edge): Route {
-  const { backend, clock, metrics, logger } = edge
+/** The metrics that the routes of all scopes share. */
+export function federationCounters({ metrics }: Edge) {
   const errors = metrics.counter(
     'prometheus_web_federation_errors_total',
     'Total number of errors that occurred while sending federation responses.',
@@ -34,10 +34,16 @@ export function federateRoute(edge: Edge): Route {
     'prometheus_web_federation_warnings_total',
     'Total number of warnings that occurred while sending federation responses.',
   )
+  return { errors, warnings }
+}
+
+export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeof federationCounters>): Route {
+  const { backend, clock, logger } = edge
   return {
     methods: ['GET'],
     path: '/federate',
     right: 'read',
+    forTenants: true,
     compress: true,
     handler: async ({ form, header, cancellation }): Promise<ApiResponse> => {
       if (form.problem !== null) return plainError(400, `error parsing form values: ${form.problem}`)

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http'
 import type { NotificationData } from '../../../protocols/http/prometheus-responses.ts'
 import { type ApiResponse, success } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
-import type { Notification } from './notifications.ts'
+import { notices, type Notification } from './notifications.ts'
 import { type ApiRoute, json } from './openapi-operation.ts'
 import { listOf, ref } from './openapi-schemas.ts'
 import { timeText } from './time-text.ts'
@@ -16,6 +16,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
       methods: get,
       path: '/api/v1/notifications',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'notifications',
         id: 'get-notifications',
@@ -24,7 +25,14 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
       },
       needsReady: false,
       compress: false,
-      handler: () => success(notifications.list().map(notificationData)),
+      // Other notifications are for administrators, and may name any tenant's series.
+      handler: ({ scope }) =>
+        success(
+          notifications
+            .list()
+            .filter(({ text }) => scope === null || text === notices.starting || text === notices.stopping)
+            .map(notificationData),
+        ),
     },
     {
       methods: get,

@@ -1,7 +1,8 @@
 // Prometheus' HTTP interface: its routes, readiness, request metrics and errors.
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
+import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import { type ApiResponse, failure, failureOf, plain, plainError } from '../edge/envelope.ts'
 import type { Surface } from '../edge/routes.ts'
 import { type Api, type EdgeTools, startEdge } from '../edge/server.ts'
@@ -11,7 +12,7 @@ import type { ApiBackend, Edge } from './backend.ts'
 import { backupRoutes } from './backup-routes.ts'
 import { clusterRoutes } from './cluster-routes.ts'
 import { dashboardRoutes } from './dashboard-routes.ts'
-import { federateRoute } from './federate.ts'
+import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
 import { manageRoutes } from './manage-routes.ts'
 import { notices, type Notifications } from './notifications.ts'
@@ -21,7 +22,9 @@ import { openApiRoute } from './openapi.ts'
 import type { ApiOptions } from './options.ts'
 import { orderRoutes } from './order-routes.ts'
 import { queryRoutes } from './query-routes.ts'
+import { readGate, readRoute } from './read-route.ts'
 import { ruleRoutes } from './rule-routes.ts'
+import { scopedBackend } from './scoped-backend.ts'
 import { searchRoutes } from './search-routes.ts'
 import { labelRoutes, seriesRoute } from './series-routes.ts'
 import { statusRoutes } from './status-routes.ts'
@@ -102,7 +105,8 @@ function prometheusSurface(edge: Edge): Surface {
   const errorResponse = (thrown: unknown, isApi: boolean): ApiResponse => {
     if (isApi) return failureOf(thrown, logger)
     if (!(thrown instanceof PromhiveError)) logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
-    return plainError(thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN' ? 403 : 500, messageOf(thrown))
+    const isRefusal = thrown instanceof PromhiveError && ['BAD_REQUEST', 'PROMQL_PARSE', 'FORBIDDEN'].includes(thrown.code)
+    return plainError(isRefusal ? errorCodes[thrown.code].status : 500, messageOf(thrown))
   }
   return {
     routes,
@@ -111,6 +115,7 @@ function prometheusSurface(edge: Edge): Surface {
     corsOrigin: options.corsOrigin,
     apiPrefix,
     errorResponse,
+    parseSelector: (text) => backend.language.selector(text),
     unavailable(route) {
       const state = backend.life.state()
       if (route.needsReady !== false && state !== 'ready') {
@@ -138,26 +143,30 @@ function prometheusSurface(edge: Edge): Surface {
 }
 
 function prometheusRoutes(edge: Edge): ApiRoute[] {
+  const scoped = (build: (edge: Edge) => ApiRoute | readonly ApiRoute[]): ApiRoute[] =>
+    scopedRoutes((scope) => [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat())
+  const [gate, counters] = [readGate(edge), federationCounters(edge)]
   return [
     // in the order of the OpenAPI document
-    ...queryRoutes(edge),
-    ...labelRoutes(edge),
-    ...searchRoutes(edge),
-    seriesRoute(edge),
-    ...targetRoutes(edge),
-    ...ruleRoutes(edge),
+    ...scoped(queryRoutes),
+    ...scoped(labelRoutes),
+    ...scoped(searchRoutes),
+    ...scoped(seriesRoute),
+    ...scoped(targetRoutes),
+    ...scoped(ruleRoutes),
     ...statusRoutes(edge),
     ...cardinalityRoutes(edge),
     ...adminRoutes(edge),
+    ...scoped((own) => readRoute(own, gate)),
     ...writeRoutes(edge),
     ...notificationRoutes(edge),
     featureRoute(edge),
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
-    ...applicationRoutes(edge),
+    ...scoped(applicationRoutes),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
-    ...dashboardRoutes(edge),
-    federateRoute(edge),
+    ...scoped(dashboardRoutes),
+    ...scoped((own) => federateRoute(own, counters)),
     ...manageRoutes(edge),
     {
       methods: ['OPTIONS'],

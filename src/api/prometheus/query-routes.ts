@@ -45,6 +45,8 @@ export interface QueryLanguage {
 
 export type QueryOptions = Readonly<{
   query: string
+  /** Matchers that all series of the query must pass (scoped-backend.ts). */
+  scope?: readonly Matcher[]
   /** The client's timeout, in addition to the server's. Null for only the server's. */
   timeoutMs: number | null
   /** The maximum number of series in the response; 0 for no limit. If series are omitted, `truncated` is set. */
@@ -170,6 +172,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/query',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'query',
         id: 'query',
@@ -192,6 +195,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/query_range',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'query',
         id: 'query-range',
@@ -218,6 +222,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/query_exemplars',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'query',
         id: 'query-exemplars',
@@ -251,11 +256,20 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         )
       },
     },
+    ...languageRoutes(edge),
+  ]
+}
+
+/** Routes that only parse a query. */
+function languageRoutes({ backend }: Edge): ApiRoute[] {
+  const both = ['GET', 'POST']
+  return [
     {
       methods: both,
       readsOnly: true,
       path: '/api/v1/format_query',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'query',
         id: 'format-query',
@@ -271,6 +285,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/parse_query',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'query',
         id: 'parse-query',
@@ -309,6 +324,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
     readsOnly: true,
     path,
     right: 'read',
+    forTenants: true,
     openapi,
     serverOnly: true,
     handler: async (request) => {

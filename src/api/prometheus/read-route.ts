@@ -25,8 +25,8 @@ import { reservedResponse } from './reserved-response.ts'
 
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 
-export function readRoute(edge: Edge): ApiRoute {
-  const { backend, clock, options, metrics } = edge
+/** The limit for concurrent reads and its metrics, which the routes of all scopes share. */
+export function readGate({ options, metrics }: Edge) {
   const queries = metrics.gauge(
     'prometheus_remote_read_handler_queries',
     'The current number of remote read queries that are either in execution or queued on the handler.',
@@ -36,12 +36,17 @@ export function readRoute(edge: Edge): ApiRoute {
     'How long a remote read request spent waiting for the concurrency gate, including requests canceled while waiting.',
     [0.001, 0.01, 0.1, 1, 10, 60],
   )
-  const places = new Semaphore(options.remoteReadConcurrencyMax)
+  return { queries, waits, places: new Semaphore(options.remoteReadConcurrencyMax) }
+}
+
+export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typeof readGate>): ApiRoute {
+  const { backend, clock, options } = edge
   return {
     methods: ['POST'],
     readsOnly: true,
     path: '/api/v1/read',
     right: 'read',
+    forTenants: true,
     openapi: {
       tag: 'remote',
       id: 'remote-read',

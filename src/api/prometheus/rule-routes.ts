@@ -42,6 +42,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/rules',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'rules',
         id: 'rules',
@@ -108,6 +109,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/alerts',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'alerts',
         id: 'alerts',
@@ -127,6 +129,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/alertmanagers',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'alerts',
         id: 'alertmanagers',

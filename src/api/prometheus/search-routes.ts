@@ -68,6 +68,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/search/metric_names',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'metadata',
         id: 'search-metric-names',
@@ -94,6 +95,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/search/label_names',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'labels',
         id: 'search-label-names',
@@ -113,6 +115,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/search/label_values',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'labels',
         id: 'search-label-values',

@@ -100,6 +100,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       readsOnly: true,
       path: '/api/v1/labels',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'labels',
         id: 'labels',
@@ -117,6 +118,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/label/:name/values',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'labels',
         id: 'label-values',
@@ -148,6 +150,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
     readsOnly: true,
     path: '/api/v1/series',
     right: 'read',
+    forTenants: true,
     openapi: {
       tag: 'series',
       id: 'series',

@@ -77,6 +77,17 @@ export type TsdbStatus = Readonly<{
   seriesCountByFocusLabelValue: readonly NameCount[]
 }>
 
+/** The flags that tenants may see, because the web application needs them. */
+const tenantFlags: ReadonlySet<string> = new Set([
+  'agent',
+  'enable-feature',
+  'web.config.file',
+  'alertmanager.config.file',
+  'alertmanager.web.config.file',
+  'alertmanager.web.external-url',
+  'alertmanager.web.listen-address',
+])
+
 type Edge = EdgeOf<Readonly<{ status: StatusBackend; language: QueryLanguage }>>
 
 export function statusRoutes(edge: Edge): ApiRoute[] {
@@ -131,6 +142,7 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/status/buildinfo',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'status',
         id: 'get-status-buildinfo',
@@ -143,13 +155,15 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/status/flags',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'status',
         id: 'get-status-flags',
         summary: 'Command-line flags',
         response: json('StatusFlagsOutputBody', mapOf(text)),
       },
-      handler: () => success(status.flags()),
+      handler: ({ scope }) =>
+        success(Object.fromEntries(Object.entries(status.flags()).filter(([name]) => scope === null || tenantFlags.has(name)))),
     },
   ]
 }
@@ -211,6 +225,7 @@ function storageRoutes({ backend: { status, language } }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/status/walreplay',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'status',
         id: 'get-status-walreplay',

@@ -55,6 +55,7 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
     methods: ['GET'],
     path: '/api/v1/metadata',
     right: 'read',
+    forTenants: true,
     openapi: {
       tag: 'metadata',
       id: 'get-metadata',
@@ -95,6 +96,7 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/scrape_pools',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'targets',
         id: 'get-scrape-pools',
@@ -128,6 +130,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/targets',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'targets',
         id: 'get-targets',
@@ -161,6 +164,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/targets/overview',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'targets',
         id: 'get-targets-overview',
@@ -185,6 +189,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/targets/discovery',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'targets',
         id: 'get-targets-discovery',
@@ -211,6 +216,7 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
       methods: ['GET'],
       path: '/api/v1/targets/metadata',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'targets',
         id: 'get-targets-metadata',

@@ -1,22 +1,20 @@
 // /api/v1/write, /read, /otlp/v1/metrics: requests with protobuf bodies.
-import type { IncomingMessage } from 'node:http'
 import { otlpResponse, type OtlpOutcome } from '../../../protocols/otlp/response.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
+import type { Scope } from '../../model/scope.ts'
 import { plainError } from '../edge/envelope.ts'
 import { gunzip, readBody } from '../edge/read-body.ts'
+import type { ApiRequest } from '../edge/routes.ts'
 import type { ApiRoute, Operation } from './openapi-operation.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
-import { readRoute } from './read-route.ts'
-import type { SeriesBackend } from './series-routes.ts'
-import type { StatusBackend } from './status-routes.ts'
 
 export interface OtlpBackend {
   /** `body` is decompressed, and does not change until the promise resolves. */
-  receive(contentType: string, body: Uint8Array): Promise<OtlpOutcome>
+  receive(contentType: string, body: Uint8Array, scope: Scope | null): Promise<OtlpOutcome>
 }
 
-type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null; series: SeriesBackend; status: StatusBackend }>>
+type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null }>>
 
 /** By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another host. */
 const otherPaths: Readonly<Record<string, readonly string[]>> = {
@@ -27,7 +25,7 @@ const otherPaths: Readonly<Record<string, readonly string[]>> = {
 export function writeRoutes(edge: Edge): ApiRoute[] {
   const receiving = receivingRoutes(edge)
   const others = receiving.flatMap(({ openapi: _, ...route }) => otherPaths[route.path]!.map((path) => ({ ...route, path })))
-  return [readRoute(edge), ...[...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))]
+  return [...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))
 }
 
 function receivingRoutes(edge: Edge): ApiRoute[] {
@@ -38,6 +36,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
       methods: post,
       path: '/api/v1/write',
       right: 'write',
+      forTenants: true,
       openapi: {
         tag: 'remote',
         id: 'remote-write',
@@ -49,13 +48,13 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
       },
       ownBody: true,
       compress: false,
-      handler: async ({ raw, header }) => {
+      handler: async ({ raw, header, scope }) => {
         if (receiver === null) return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
         const message = receiver.accept(header('content-type'), header('content-encoding'))
         if (typeof message !== 'string') return plainError(message.status, message.message)
         const body = await readBody(raw, limits.remoteWriteCompressedBytesMax)
         if (body === null) return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
-        const outcome = receiver.receive(message, body.bytes)
+        const outcome = receiver.receive(message, body.bytes, scope)
         body.release() // all data has been copied into columns
         const { status, message: text, written, retryAfterSeconds } = await outcome
         const headers: Record<string, string> = {}
@@ -73,6 +72,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
       methods: post,
       path: '/api/v1/otlp/v1/metrics',
       right: 'write',
+      forTenants: true,
       ...(edge.options.enableOtlpReceiver &&
         edge.backend.otlp !== null && {
           openapi: {
@@ -87,9 +87,10 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         }),
       ownBody: true,
       compress: false,
-      handler: async ({ raw, header }) => {
+      handler: async (request) => {
+        const { header } = request
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
-        const outcome = await receiveOtlp(edge, raw, contentType, header('content-encoding').toLowerCase())
+        const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> = outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
         return { status: outcome.status, contentType: responseType, body: typeof body === 'string' ? body : [body], headers }
@@ -98,7 +99,12 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
   ]
 }
 
-async function receiveOtlp({ options, backend }: Edge, raw: IncomingMessage, contentType: string, encoding: string): Promise<OtlpOutcome> {
+async function receiveOtlp(
+  { options, backend }: Edge,
+  { raw, scope }: ApiRequest,
+  contentType: string,
+  encoding: string,
+): Promise<OtlpOutcome> {
   const refused = (status: number, message: string): OtlpOutcome => ({ status, message, rejected: 0, retryAfterSeconds: 0 })
   if (!options.enableOtlpReceiver || backend.otlp === null) {
     return refused(404, 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver')
@@ -115,5 +121,5 @@ async function receiveOtlp({ options, backend }: Edge, raw: IncomingMessage, con
     return refused(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)
   }
   // the body is not released, because the decoder may still read it while waiting
-  return backend.otlp.receive(contentType, bytes)
+  return backend.otlp.receive(contentType, bytes, scope)
 }

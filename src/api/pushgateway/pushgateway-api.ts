@@ -11,6 +11,8 @@ import {
   writePushedText,
   type PushedFamily,
 } from '../../../protocols/exposition/families.ts'
+import { labelsFromObject } from '../../model/labels.ts'
+import type { Scope } from '../../model/scope.ts'
 import { preflightRoute } from '../edge/cross-origin.ts'
 import { plain, plainError, success, type ApiResponse } from '../edge/envelope.ts'
 import type { ApiRequest, Route, Surface } from '../edge/routes.ts'
@@ -33,11 +35,11 @@ export type PushgatewayOptions = Readonly<{
   utf8Names: boolean
 }>
 
-/** The functions that the routes use. Parts of a path are the decoded segments after /metrics/. */
+/** The functions that the routes use. Parts of a path are the decoded segments after /metrics/; a scope adds its labels to these. */
 export interface PushgatewayBackend {
   /** Rejects with BAD_REQUEST if the path or the metrics are invalid; returns null if there is no such path. */
-  push(path: readonly string[], families: readonly PushedFamily[], isReplacing: boolean): Promise<'pushed' | null>
-  delete(path: readonly string[]): Promise<'deleted' | null>
+  push(path: readonly string[], families: readonly PushedFamily[], isReplacing: boolean, scope: Scope | null): Promise<'pushed' | null>
+  delete(path: readonly string[], scope: Scope | null): Promise<'deleted' | null>
   wipe(): Promise<void>
   gather(): readonly PushedFamily[]
   groups(): readonly GroupView[]
@@ -77,7 +79,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     const body = await readPush(request.raw, options.utf8Names)
     sizes.labels(method).observe(body.bytesReceived)
     try {
-      const done = await backend.push(partsOf(request), body.families(), request.method === 'PUT')
+      const done = await backend.push(partsOf(request), body.families(), request.method === 'PUT', request.scope)
       if (done === null) return plainError(404, '404 page not found')
       return { status: backend.isUnchecked ? 202 : 200, contentType: '', body: '' }
     } finally {
@@ -85,7 +87,9 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     }
   }
   const remove = async (request: ApiRequest): Promise<ApiResponse> =>
-    (await backend.delete(partsOf(request))) === null ? plainError(404, '404 page not found') : { status: 202, contentType: '', body: '' }
+    (await backend.delete(partsOf(request), request.scope)) === null
+      ? plainError(404, '404 page not found')
+      : { status: 202, contentType: '', body: '' }
   const scrape = async ({ header }: ApiRequest): Promise<ApiResponse> => {
     const { kind, contentType, escaping } = negotiate(header('accept'))
     const own = writeFamilies(await tools.gather(), 'text')
@@ -98,7 +102,9 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     ...quiet, methods, path, right, label, handler, ...more,
   }) // prettier-ignore
   const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
-  const page = (): ApiResponse => groupsPage(backend.groups(), backend.status(), externalPath)
+  const groups = ({ scope }: ApiRequest) => backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
+  const status = ({ scope }: ApiRequest) => (scope === null ? backend.status() : { ...backend.status(), flags: {} })
+  const page = (request: ApiRequest): ApiResponse => groupsPage(groups(request), status(request), externalPath)
   const quit = (): ApiResponse => {
     if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
     backend.quit()
@@ -125,18 +131,21 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       return (status) => requests.labels(String(status), label, method.toLowerCase()).inc()
     },
     routes: [
-      route(['PUT', 'POST'], '/metrics/*', 'write', 'push', push, { ...cors, ownBody: true }),
-      route(['DELETE'], '/metrics/*', 'write', 'delete', remove, cors),
+      route(['PUT', 'POST'], '/metrics/*', 'write', 'push', push, { ...cors, ownBody: true, forTenants: true }),
+      route(['DELETE'], '/metrics/*', 'write', 'delete', remove, { ...cors, forTenants: true }),
       route(['GET', 'HEAD'], '/metrics/*', 'login', 'push', () => plainError(405, 'Method Not Allowed')),
       route(['GET'], options.telemetryPath, 'read', '', scrape, { compress: true }),
-      route(['GET'], '/', 'read', 'status', page, { compress: true }),
-      route(['GET'], '/status', 'read', 'status', page, { compress: true }),
+      route(['GET'], '/', 'read', 'status', page, { compress: true, forTenants: true }),
+      route(['GET'], '/status', 'read', 'status', page, { compress: true, forTenants: true }),
       route(['GET', 'HEAD'], '/-/healthy', 'none', 'healthy', () => plain(200, 'OK')),
       route(['GET', 'HEAD'], '/-/ready', 'none', 'ready', () => plain(200, 'OK')),
       route(['PUT', 'POST'], '/-/quit', 'admin', 'quit', quit),
       route(['GET'], '/-/quit', 'login', 'quit', () => plain(405, 'Only POST or PUT requests allowed.')),
-      route(['GET'], '/api/v1/status', 'read', 'api/v1/status', () => success(backend.status()), { api: true }),
-      route(['GET'], '/api/v1/metrics', 'read', 'api/v1/metrics', () => success(backend.groups().map(groupJson)), { api: true }),
+      route(['GET'], '/api/v1/status', 'read', 'api/v1/status', (request) => success(status(request)), { api: true, forTenants: true }),
+      route(['GET'], '/api/v1/metrics', 'read', 'api/v1/metrics', (request) => success(groups(request).map(groupJson)), {
+        api: true,
+        forTenants: true,
+      }),
       ...(options.enableAdminApi
         ? [
             route(

@@ -12,6 +12,8 @@ import { setHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { nextTurn } from '../../ports/node/turn.ts'
+import type { AccessFile } from '../../server/access/access-file.ts'
+import { serverAccess } from '../../server/access/open.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import type { PushgatewayServer } from '../../server/pushgateway/server.ts'
 import type { EmbeddedAlertmanager } from '../../server/alertmanager/embedded.ts'
@@ -68,6 +70,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   process.on('SIGHUP', early)
   let settings: Settings
   let loaded: Loaded
+  let access: AccessFile | null
   let alertmanager: EmbeddedAlertmanager | null = null
   try {
     settings = settingsOf(parsed)
@@ -75,18 +78,14 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkIsAlone(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
     loaded = loadConfiguration(settings)
-    if (settings.flags['web.access.file'] !== '') {
-      // A mistake in the file is reported before the storage is opened, which may take long
-      const { readAccessFile } = await import('../../server/access/access-file.ts')
-      readAccessFile(settings.flags['web.access.file'])
-    }
+    access = await serverAccess(settings, logger)
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history/open.ts')
       checkHistory(settings, loaded.config.global.externalLabels, nodeDisk())
     }
     if (settings.flags['alertmanager.config.file'] !== '') {
       const { embeddedAlertmanager } = await import('../../server/alertmanager/embedded.ts')
-      alertmanager = embeddedAlertmanager(settings.flags, settings.dataDirectory, logger.child({ component: 'alertmanager' }))
+      alertmanager = embeddedAlertmanager(settings.flags, settings.dataDirectory, access, logger.child({ component: 'alertmanager' }))
     }
   } catch (thrown) {
     for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
@@ -128,6 +127,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     opening,
     member,
     alertmanager,
+    access,
     compute,
     profiler,
     onQuit: () => ended.resolve(),
@@ -148,7 +148,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   let pushgateway: PushgatewayServer | null = null
   if (settings.flags['pushgateway.web.listen-address'].some((address) => address !== '')) {
     const { embeddedPushgateway } = await import('../../server/pushgateway/embedded.ts')
-    pushgateway = embeddedPushgateway(settings.flags, settings.dataDirectory, logger.child({ component: 'pushgateway' }))
+    pushgateway = embeddedPushgateway(settings.flags, settings.dataDirectory, access, logger.child({ component: 'pushgateway' }))
   }
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()

@@ -51,6 +51,8 @@ export type PlanOptions = Readonly<{
   plainLeaves?: boolean
   /** Default: none. */
   features?: Partial<PromqlFeatures>
+  /** Matchers that all series must pass, also those that no selector names, such as the info series of info(). Default: none. */
+  scope?: readonly Matcher[] | undefined
 }>
 
 /** Plans any valid expression. Throws PROMQL_PARSE if a duration is invalid, or if the type of the expression does not fit the query. */
@@ -294,7 +296,9 @@ class PlanBuilder {
     return this.#options.stepMs === 0 ? this.#options.startMs : this.#options.endMs
   }
 
-  #leafNode(type: ValueType, params: readonly Node[], leaf: Leaf): Node {
+  #leafNode(type: ValueType, params: readonly Node[], written: Leaf): Node {
+    const { scope } = this.#options
+    const leaf = scope === undefined ? written : { ...written, matchers: [...written.matchers, ...scope] }
     const key = leafKey(leaf, params)
     let index = this.#leafOf.get(key)
     if (index === undefined) {

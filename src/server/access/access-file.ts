@@ -2,7 +2,7 @@
 import type { AccessOptions, AccessSource } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
@@ -12,7 +12,12 @@ import { printProblem } from '../../schema/problem.ts'
 /** Requests check the file for changes at most this often, because a system call would be a large part of a small request. */
 const checkEveryMs = 1_000
 
-export type AccessFileDependencies = Readonly<{ clock: Pick<Clock, 'monotonicMs'>; logger: Logger; metrics: MetricsRegistry }>
+export type AccessFileDependencies = Readonly<{
+  clock: Pick<Clock, 'monotonicMs'>
+  logger: Logger
+  /** Labels that the server removes from series, so that they cannot be the label of tenants. */
+  replicaLabels?: readonly string[]
+}>
 
 export class AccessFile implements AccessSource {
   readonly #path: string
@@ -28,15 +33,13 @@ export class AccessFile implements AccessSource {
     this.#deps = deps
     this.#checkedMs = deps.clock.monotonicMs()
     this.#version = versionOf(path)
-    this.#options = readAccessFile(path)
-    deps.metrics.collect(() => [
-      {
-        name: 'promhive_access_file_last_reload_successful',
-        help: 'Whether the access file is valid. If it is not, an earlier version of it is in force.',
-        kind: 'gauge',
-        samples: [{ suffix: '', labels: [], value: Number(this.#isValid) }],
-      },
-    ])
+    this.#options = readAccessFile(path, deps)
+  }
+
+  metrics(): MetricFamily[] {
+    const name = 'promhive_access_file_last_reload_successful'
+    const help = 'Whether the access file is valid. If it is not, an earlier version of it is in force.'
+    return [{ name, help, kind: 'gauge', samples: [{ suffix: '', labels: [], value: Number(this.#isValid) }] }]
   }
 
   current(): AccessOptions {
@@ -54,7 +57,7 @@ export class AccessFile implements AccessSource {
     if (version === this.#version) return
     this.#version = version
     try {
-      this.#options = readAccessFile(this.#path)
+      this.#options = readAccessFile(this.#path, this.#deps)
       this.#isValid = true
       logger.info({ file: this.#path }, 'Loaded the access file')
     } catch (thrown) {
@@ -65,14 +68,14 @@ export class AccessFile implements AccessSource {
 }
 
 /** Throws CONFIG_INVALID with a line for each problem. */
-export function readAccessFile(path: string): AccessOptions {
+function readAccessFile(path: string, { replicaLabels = [] }: AccessFileDependencies): AccessOptions {
   let text: string
   try {
     text = decodeText(webFiles.read(path))
   } catch (thrown) {
     throw new PromhiveError('CONFIG_INVALID', `cannot read the access file ${path}: ${messageOf(thrown)}`, { path }, thrown)
   }
-  const { config, problems } = parseAccessConfig(text, path)
+  const { config, problems } = parseAccessConfig(text, path, replicaLabels)
   if (config === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
   return config
 }

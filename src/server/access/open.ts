@@ -1,10 +1,17 @@
 // Opens the access control of a program. Its code is loaded only with --web.access.file.
-import type { AccessSource } from '../../api/edge/access/options.ts'
-import type { AccessFileDependencies } from './access-file.ts'
+import type { Logger } from '../../base/logger.ts'
+import { nodeClock } from '../../ports/node/clock.ts'
+import type { Settings } from '../prometheus/settings.ts'
+import type { AccessFile, AccessFileDependencies } from './access-file.ts'
 
 /** Null if `path` is ''. Rejects with CONFIG_INVALID. */
-export async function openAccess(path: string, deps: AccessFileDependencies): Promise<AccessSource | null> {
+export async function openAccess(path: string, deps: AccessFileDependencies): Promise<AccessFile | null> {
   if (path === '') return null
-  const { AccessFile } = await import('./access-file.ts')
-  return new AccessFile(path, deps)
+  return new (await import('./access-file.ts')).AccessFile(path, deps)
+}
+
+/** The access file of `promhive serve`, which its Alertmanager and Pushgateway share. */
+export function serverAccess({ flags }: Settings, logger: Logger): Promise<AccessFile | null> {
+  const replicaLabels = [...flags['web.remote-write-receiver.replica-label'], ...flags['query.replica-label']]
+  return openAccess(flags['web.access.file'], { clock: nodeClock(), logger, replicaLabels })
 }

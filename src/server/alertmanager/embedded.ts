@@ -9,6 +9,7 @@ import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { OutgoingAlert } from '../../notifier/alert.ts'
+import type { AccessFile } from '../access/access-file.ts'
 import { AlertmanagerServer } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
 import type { Notices } from './storage-problems.ts'
@@ -25,16 +26,21 @@ export type EmbeddedAlertmanager = Readonly<{
 }>
 
 /** Reads the configuration. @throws PromhiveError CONFIG_INVALID */
-export function embeddedAlertmanager(flags: ServeFlags, dataDirectory: string, logger: Logger): EmbeddedAlertmanager {
+export function embeddedAlertmanager(
+  flags: ServeFlags,
+  dataDirectory: string,
+  access: AccessFile | null,
+  logger: Logger,
+): EmbeddedAlertmanager {
   const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
     const { name } = flag
     const value = name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${name.slice('alertmanager.'.length)}=${text}`)
   })
-  const parsed = parseAlertmanagerFlags([...own, `--web.access.file=${flags['web.access.file']}`], { name: 'alertmanager', version: '' })
+  const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger)
+  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger, access)
   return {
     start: (notices) => server.start(notices),
     take: (alerts) =>

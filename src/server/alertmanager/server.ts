@@ -34,6 +34,7 @@ import { nodeRandom } from '../../ports/node/random.ts'
 import { nodeSockets } from '../../ports/node/sockets.ts'
 import { tracedHttp } from '../../tracing/traced-http.ts'
 import type { Tracing } from '../../tracing/tracing.ts'
+import type { AccessFile } from '../access/access-file.ts'
 import { openAccess } from '../access/open.ts'
 import { webApplication } from '../assets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
@@ -60,6 +61,7 @@ const apiVersionInfo = { ...buildInfo, version: alertmanagerVersion, buildUser: 
 export class AlertmanagerServer {
   readonly #settings: AlertmanagerSettings
   readonly #logger: Logger
+  readonly #hostAccess: AccessFile | null
   readonly #clock = nodeClock()
   readonly #random = nodeRandom()
   readonly #metrics = new MetricsRegistry()
@@ -80,8 +82,9 @@ export class AlertmanagerServer {
   #ofConfigs: typeof OfConfigs | null = null
   #configs: AlertmanagerConfigs | null = null
 
-  /** Reads the configuration. Throws CONFIG_INVALID. */
-  constructor(settings: AlertmanagerSettings, logger: Logger) {
+  /** Reads the configuration. Throws CONFIG_INVALID. @param hostAccess the access file of the server that contains this Alertmanager */
+  constructor(settings: AlertmanagerSettings, logger: Logger, hostAccess: AccessFile | null = null) {
+    this.#hostAccess = hostAccess
     this.#settings = settings
     this.#logger = logger
     this.#reload = reloadMetrics(this.#metrics)
@@ -102,7 +105,8 @@ export class AlertmanagerServer {
   async start(hostNotices?: Notices): Promise<void> {
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
-    const access = await openAccess(flags['web.access.file'], { clock, logger, metrics })
+    const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger }))
+    metrics.collect(() => access?.metrics() ?? [])
     const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#first
     const disk = nodeDisk()
     this.#open = await openAlertmanager(this.#settings, config, {

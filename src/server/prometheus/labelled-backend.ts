@@ -2,7 +2,7 @@
 // `cluster="eu"` go on as they are.
 // Rules, federation and remote read see what is stored, as in Prometheus.
 import type { BucketParameters } from '../../api/prometheus/parameters.ts'
-import type { Found, QueryResponse, QueryBackend } from '../../api/prometheus/query-routes.ts'
+import type { Found, QueryResponse, QueryBackend, QueryOptions } from '../../api/prometheus/query-routes.ts'
 import type { ListQuery, SeriesBackend, SeriesQuery } from '../../api/prometheus/series-routes.ts'
 import { releasePages } from '../../base/shared-pages.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -25,10 +25,13 @@ function hiddenFrom({ bucket }: Request, { replicaLabels }: ExternalLabels): Set
 }
 
 export function labelledQueries(backend: QueryBackend, external: ExternalLabels, features: PromqlFeatures): QueryBackend {
-  const rewritten = <Q extends Request & Readonly<{ query: string }>>(asked: Q): Q => {
+  const rewritten = <Q extends QueryOptions>(asked: Q): Q => {
     // a wrong query is refused as it was written
     const { expr } = parseExpr(asked.query, features)
-    return expr === null ? asked : { ...asked, query: printExpr(withExternalLabels(expr, external.labels(), hiddenFrom(asked, external))) }
+    const scope = asked.scope === undefined ? {} : { scope: withoutExternalLabels(asked.scope, external.labels()) }
+    return expr === null
+      ? asked
+      : { ...asked, ...scope, query: printExpr(withExternalLabels(expr, external.labels(), hiddenFrom(asked, external))) }
   }
   return {
     ...backend,

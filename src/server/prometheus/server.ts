@@ -9,7 +9,7 @@ import type { Logger } from '../../base/logger.ts'
 import { budgetMetrics } from '../../base/memory-budget.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { Api } from '../../api/edge/server.ts'
-import { openAccess } from '../access/open.ts'
+import type { AccessFile } from '../access/access-file.ts'
 import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
 import { startApi } from '../../api/prometheus/prometheus-api.ts'
 import { Notifications, notices } from '../../api/prometheus/notifications.ts'
@@ -71,6 +71,8 @@ export type ServerDependencies = Readonly<{
   member: HiveNode | null
   /** The embedded Alertmanager, which is started before the rules and stopped after them. */
   alertmanager: EmbeddedAlertmanager | null
+  /** Null without --web.access.file. */
+  access: AccessFile | null
   compute: Compute
   profiler: Profiler
   onQuit: () => void
@@ -150,6 +152,7 @@ export class Server {
     this.#metrics.collect(() => budgetMetrics(this.#settings.memory))
     this.#watch.start()
     this.#metrics.collect(() => this.#watch.metrics())
+    this.#metrics.collect(() => this.#deps.access?.metrics() ?? [])
     this.#notifications.add(notices.starting)
     if (this.#settings.flags['web.enable-otlp-receiver']) {
       const { otlpReceiver } = await import('./otlp.ts')
@@ -162,7 +165,7 @@ export class Server {
       metrics: this.#metrics,
       connections: listenerMetrics(this.#metrics),
       notifications: this.#notifications,
-      access: await openAccess(this.#settings.flags['web.access.file'], { clock: this.#clock, logger, metrics: this.#metrics }),
+      access: this.#deps.access,
       ...(this.#deps.member !== null && { peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix) }),
     })
   }

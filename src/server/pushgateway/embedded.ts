@@ -3,14 +3,19 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
+import type { AccessFile } from '../access/access-file.ts'
 import { PushgatewayServer } from './server.ts'
 
-export function embeddedPushgateway(flags: ServeFlags, dataDirectory: string, logger: Logger): PushgatewayServer {
+export function embeddedPushgateway(
+  flags: ServeFlags,
+  dataDirectory: string,
+  access: AccessFile | null,
+  logger: Logger,
+): PushgatewayServer {
   const file = flags['pushgateway.persistence.file'] || `${dataDirectory}/pushgateway/metrics`
   const own = [
     ...flags['pushgateway.web.listen-address'].map((address) => `--web.listen-address=${address}`),
     `--web.config.file=${flags['pushgateway.web.config.file']}`,
-    `--web.access.file=${flags['web.access.file']}`,
     `--web.cors.origin=${flags['pushgateway.web.cors.origin']}`,
     `--persistence.file=${file}`,
     ...(flags['pushgateway.web.enable-admin-api'] ? ['--web.enable-admin-api'] : []),
@@ -18,5 +23,5 @@ export function embeddedPushgateway(flags: ServeFlags, dataDirectory: string, lo
   ]
   const parsed = parsePushgatewayFlags(own, '')
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  return new PushgatewayServer(parsed.flags, logger, () => {})
+  return new PushgatewayServer(parsed.flags, logger, () => {}, access)
 }

@@ -7,11 +7,13 @@ import { pushgatewaySurface, type PushgatewayBackend } from '../../api/pushgatew
 import { pushgatewayFlagTexts, type PushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { Timer } from '../../ports/clock.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
+import type { AccessFile } from '../access/access-file.ts'
 import { openAccess } from '../access/open.ts'
 import { absoluteExternalUrl } from '../external-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
-import { readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
+import type { Scope } from '../../model/scope.ts'
+import { groupInScope, readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
 import { Persistence } from '../../pushgateway/persistence.ts'
 import { PushStore, timesOf } from '../../pushgateway/store.ts'
 import type { FamilyType } from '../../../protocols/exposition/families.ts'
@@ -24,6 +26,7 @@ export class PushgatewayServer {
   readonly #flags: PushgatewayFlags
   readonly #logger: Logger
   readonly #onQuit: () => void
+  readonly #hostAccess: AccessFile | null
   readonly #clock = nodeClock()
   readonly #startMs = this.#clock.nowMs()
   readonly #metrics = new MetricsRegistry()
@@ -33,7 +36,9 @@ export class PushgatewayServer {
   #api: Api | null = null
   #timer: Timer | null = null
 
-  constructor(flags: PushgatewayFlags, logger: Logger, onQuit: () => void) {
+  /** @param hostAccess the access file of the server that contains this Pushgateway */
+  constructor(flags: PushgatewayFlags, logger: Logger, onQuit: () => void, hostAccess: AccessFile | null = null) {
+    this.#hostAccess = hostAccess
     this.#flags = flags
     this.#logger = logger
     this.#onQuit = onQuit
@@ -52,7 +57,8 @@ export class PushgatewayServer {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
     const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
-    const access = await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger, metrics: this.#metrics })
+    const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger }))
+    this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
     this.#api = await startEdge(
@@ -101,22 +107,23 @@ export class PushgatewayServer {
   #backend(): PushgatewayBackend {
     const store = this.#store
     const flags = this.#flags
-    const labelsOf = (path: readonly string[]): GroupLabels | null => {
+    const labelsOf = (path: readonly string[], scope: Scope | null): GroupLabels | null => {
       const found = readGroupPath(path, flags['push.enable-utf8-names'])
       if (found !== null && 'problem' in found) throw new PromhiveError('BAD_REQUEST', found.problem)
-      return found?.labels ?? null
+      if (found === null) return null
+      return scope === null ? found.labels : groupInScope(found.labels, scope, flags['push.enable-utf8-names'])
     }
     return {
       isUnchecked: flags['push.disable-consistency-check'],
-      push: async (path, families, isReplacing) => {
-        const labels = labelsOf(path)
+      push: async (path, families, isReplacing, scope) => {
+        const labels = labelsOf(path, scope)
         if (labels === null) return null
         const group = store.push(labels, families, isReplacing, this.#clock.nowMs())
         await this.#persistence?.changed(labels, group)
         return 'pushed'
       },
-      delete: async (path) => {
-        const labels = labelsOf(path)
+      delete: async (path, scope) => {
+        const labels = labelsOf(path, scope)
         if (labels === null) return null
         store.delete(labels)
         await this.#persistence?.changed(labels, null)

@@ -1,4 +1,5 @@
 // /status of an Alertmanager: its version, its peers and its configuration.
+import { isTenant } from '../caller.ts'
 import { useApi } from '../load.ts'
 import { Problem, State } from '../parts/elements.tsx'
 import { agoText } from '../text.ts'
@@ -41,8 +42,8 @@ export default function AlertmanagerStatusPage() {
               ))}
             </tbody>
           </table>
-          <h2>Configuration</h2>
-          <pre class="box">{status.config.original}</pre>
+          {!isTenant && <h2>Configuration</h2>}
+          {!isTenant && <pre class="box">{status.config.original}</pre>}
         </>
       )}
     </>

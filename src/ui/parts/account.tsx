@@ -11,7 +11,7 @@ export function Account() {
     )
   return (
     <span class="account" title={`Rights: ${caller.rights.join(', ') || 'none'}`}>
-      {caller.name}
+      {caller.name} <span class="quiet">{caller.tenants?.join(', ')}</span>
     </span>
   )
 }

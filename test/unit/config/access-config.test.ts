@@ -17,6 +17,10 @@ it.each([
   ['grants: [{ groups: [""], may: [read] }]', 'a name must not be empty'],
   ['grants: []\ntokens: [{ sha256: ' + digest + ' }]', 'a.yml:2:10: tokens[0]: name is missing'],
   [`grants: []\ntokens: [{ name: a, sha256: ${digest} }, { name: b, sha256: ${digest} }]`, 'the token "a" has the same hash'],
+  ['grants: [{ users: [a], may: [read], scope: [x] }]', 'a.yml:1:37: grants[0].scope: a scope needs scope_label'],
+  ['scope_label: t\ngrants: [{ users: [a], may: [admin], scope: [x] }]', 'cannot have a scope'],
+  ['scope_label: t\ngrants: [{ users: [a], may: [read], scope: [""] }]', 'a tenant must not be empty'],
+  ['scope_label: __name__\ngrants: []', 'is not a label name'],
   ['grants: []\nproxy: { user_header: X-User }', 'from is missing'],
   ['grants: []\nproxy: { from: [10.0.0.1] }', 'user_header is missing'],
   ['grants: []\nproxy: { from: [10.0.0.1], user_header: "X-User:" }', 'is not the name of a header'],
@@ -38,6 +42,16 @@ it.each(['grants:', 'grants: [{ users: [], may: [read] }]', 'grants: [{ tokens: 
   'accepts %j, which is left after access was revoked',
   (text) => expect(problemsOf(text)).toBe(''),
 )
+
+it.each(['scope: []', 'scope: ', 'scope: null'])('grants no tenant with %j', (scope) => {
+  expect(
+    parseAccessConfig(`scope_label: t\ngrants:\n  - users: [a]\n    may: [read]\n    ${scope}\n`, 'a.yml').config.grants[0].tenants,
+  ).toEqual([])
+})
+
+it('refuses a replica label as the label of tenants', () => {
+  expect(parseAccessConfig('scope_label: t\ngrants: []', 'a.yml', ['t']).problems[0].message).toContain('"t" is a replica label')
+})
 
 it('reads addresses and subnets', () => {
   const { config } = parseAccessConfig('grants: []\nproxy: { from: [10.0.0.0/32, "::1", "fd00::/8"], user_header: X-User }', 'a.yml')

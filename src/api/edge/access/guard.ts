@@ -1,10 +1,9 @@
-// Applies --web.access.file to requests: identifies the caller, compares its rights with the route's, and logs changes.
+// Applies --web.access.file to requests: identifies their callers, and logs their changes.
 import type { IncomingMessage } from 'node:http'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { isUnsafeMethod } from '../cross-origin.ts'
 import type { ApiResponse } from '../envelope.ts'
-import { splitUrl, type EdgeClock, type Route } from '../routes.ts'
+import type { ApiRequest, EdgeClock, Handler, Route, Streaming } from '../routes.ts'
 import type { WebGuard } from '../web-security.ts'
 import { Authenticator, type AuthenticatorDependencies, type Identified } from './authenticator.ts'
 import { Caller } from './caller.ts'
@@ -47,33 +46,33 @@ export class AccessGuard {
     return this.#authenticator.challenge('this server needs a login or a token')
   }
 
-  /**
-   * Logs a request that changes something, or was meant to. Samples, pushes and alerts arrive too often to be logged.
-   * @param outcome the status of the response, or what was thrown instead.
-   */
-  audit(request: IncomingMessage, route: Route, caller: Caller, outcome: unknown, details: () => Readonly<Record<string, string>>): void {
-    const { method, url = '' } = request
-    const isChange = route.right === 'write' ? method === 'DELETE' : route.right === 'silence' || route.right === 'admin'
-    if (!isChange || !isUnsafeMethod(method) || route.readsOnly === true) return
-    const isRefusal = outcome === 403 || (outcome instanceof PromhiveError && outcome.code === 'FORBIDDEN')
-    const texts = Object.entries({ path: splitUrl(url).path, ...details() }).map(([name, text]) => [name, text.slice(0, auditCharsMax)])
-    this.#audit.info(
-      {
-        user: caller.name,
-        credential: caller.credential,
-        client: this.#authenticator.addressOf(request),
-        method,
-        ...Object.fromEntries(texts),
-        outcome: isRefusal ? 'refused' : typeof outcome === 'number' && outcome < 400 ? 'done' : 'failed',
-        ...(typeof outcome === 'number' ? { status: outcome } : { err: messageOf(outcome).slice(0, auditCharsMax) }),
-      },
-      'Audit',
-    )
+  /** Runs a request that changes something, and logs its outcome, even if the client has gone by then. */
+  async audit(request: ApiRequest, run: () => ReturnType<Handler>): Promise<ApiResponse | Streaming> {
+    try {
+      const response = await run()
+      const status = typeof response === 'function' ? 200 : response.status
+      this.#log(request, status === 403 ? 'refused' : status < 400 ? 'done' : 'failed', { status: String(status) })
+      return response
+    } catch (thrown) {
+      this.#log(request, thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN' ? 'refused' : 'failed', { err: messageOf(thrown) })
+      throw thrown
+    }
   }
-}
 
-/** Throws FORBIDDEN if the caller lacks the right that the route needs. */
-export function demandRight(caller: Caller, { right }: Route): void {
-  if (right === 'none' || right === 'login' || caller.may(right)) return
-  throw new PromhiveError('FORBIDDEN', `${caller.toString()} does not have the right "${right}"`)
+  #log({ raw, caller, method, path, form, scope, audited }: ApiRequest, outcome: string, result: Readonly<Record<string, string>>): void {
+    const parameters = JSON.stringify(form.entries())
+    const fields = {
+      user: caller!.name,
+      credential: caller!.credential,
+      client: this.#authenticator.addressOf(raw),
+      method,
+      path,
+      ...(parameters !== '{}' && { parameters }),
+      ...(scope !== null && { scope: scope.text }),
+      ...audited,
+      outcome,
+      ...result,
+    }
+    this.#audit.info(Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, text.slice(0, auditCharsMax)])), 'Audit')
+  }
 }

@@ -8,6 +8,8 @@ export type Grant = Readonly<{
   /** The grant applies to all callers, including those without credentials. */
   everyone: boolean
   rights: readonly Right[]
+  /** The values of `scopeLabel` to which the rights are restricted; null for no restriction. */
+  tenants: readonly string[] | null
 }>
 
 export type Subnet = Readonly<{ address: string; prefixBits: number; family: 'ipv4' | 'ipv6' }>
@@ -16,6 +18,8 @@ export type Subnet = Readonly<{ address: string; prefixBits: number; family: 'ip
 export type ProxyOptions = Readonly<{ from: readonly Subnet[]; userHeader: string; groupsHeader: string }>
 
 export type AccessOptions = Readonly<{
+  /** The label whose values are the tenants; '' if there are no tenants. */
+  scopeLabel: string
   proxy: ProxyOptions | null
   /** Names of tokens by their SHA-256 hash, in lower-case hex. */
   tokens: ReadonlyMap<string, string>

@@ -1,0 +1,99 @@
+// Finds the scope of a request. Each step can only narrow it:
+//
+//   tenants in the caller's grants ─▶ tenant headers of Mimir and Thanos ─▶ `extra_label` and `extra_filters[]` of VictoriaMetrics
+import { PromhiveError } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { quote } from '../../../model/labels.ts'
+import type { Matcher } from '../../../model/matcher.ts'
+import { matcherOfValues, Scope } from '../../../model/scope.ts'
+import { badRequest, type Form } from '../form.ts'
+import type { ApiRequest, Route, Surface } from '../routes.ts'
+import type { Caller } from './caller.ts'
+import { headerText } from './trusted-proxy.ts'
+
+const tenantHeaders = ['x-scope-orgid', 'thanos-tenant']
+/** The length of a tenant in a header, as in Mimir. */
+const tenantBytesMax = 150
+/** The length of all conditions of a request together. Scopes are kept in caches. */
+const conditionCharsMax = 8_192
+
+type Request = Pick<ApiRequest, 'raw' | 'form' | 'query' | 'caller'>
+
+export class RequestScopes {
+  readonly #parseSelector: Surface['parseSelector']
+  readonly #logger: Logger
+  #hasWarned = false
+
+  constructor({ parseSelector }: Surface, logger: Logger) {
+    this.#parseSelector = parseSelector
+    this.#logger = logger
+  }
+
+  /** Null if the request is not restricted. Throws BAD_REQUEST, or FORBIDDEN if the route or a tenant is not open to the request. */
+  of(request: Request, { right, forTenants }: Route): Scope | null {
+    if (right === 'none' || right === 'login') return null
+    const { caller } = request
+    const tenants = this.#chosenTenants(request, caller?.tenants(right) ?? null)
+    const filters = this.#filters(request)
+    if (tenants === null && filters.length === 0) return null
+    const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
+    if (forTenants === true) return scope
+    throw new PromhiveError('FORBIDDEN', `this route concerns the whole server, but the request is restricted to ${scope.text}`)
+  }
+
+  /** Null stands for all series, including those of no tenant. */
+  #chosenTenants({ raw, caller }: Request, granted: readonly string[] | null): readonly string[] | null {
+    let tenants = granted
+    for (const header of tenantHeaders) {
+      const text = headerText(raw, header)
+      if (text === '') continue
+      if (caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, text, tenants)
+      else if (!this.#hasWarned) {
+        this.#hasWarned = true
+        this.#logger.warn(
+          { header },
+          'Tenant headers have no effect without scope_label in --web.access.file: all tenants share their data',
+        )
+      }
+    }
+    return tenants
+  }
+
+  /** Parameters of the URL and of the body all apply, so a client cannot replace those that its gateway adds. */
+  #filters({ form, query }: Request): Matcher[] {
+    // A form omits invalid pairs and those over its limit, which must never widen a request.
+    if (form.problem !== null && /extra_(label|filters)/.test(query)) form.demand()
+    const [labels, selectors] = [nonEmpty(form, 'extra_label'), [...nonEmpty(form, 'extra_filters[]'), ...nonEmpty(form, 'extra_filters')]]
+    if ([...labels, ...selectors].join('').length > conditionCharsMax) {
+      throw badRequest(`extra_label and extra_filters[] have more than ${conditionCharsMax} characters`)
+    }
+    const matchers = labels.map(labelMatcher)
+    if (selectors.length === 0) return matchers
+    if (selectors.length > 1) throw badRequest('several extra_filters[] would widen each other: send one, with a regular expression')
+    if (this.#parseSelector === undefined) throw badRequest('extra_filters[] is only supported by the API of Prometheus')
+    return [...matchers, ...this.#parseSelector(selectors[0]!)]
+  }
+}
+
+/** Gateways send empty parameters for users without a restriction. */
+const nonEmpty = (form: Form, name: string): readonly string[] => form.all(name).filter((text) => !/^\s*(\{\s*\})?\s*$/.test(text))
+
+function labelMatcher(text: string): Matcher {
+  const at = text.indexOf('=')
+  if (at < 1) throw badRequest(`extra_label must have the form name=value, got ${quote(text)}`)
+  return { name: text.slice(0, at), kind: '=', value: text.slice(at + 1) }
+}
+
+/** The tenants that a header names, separated by vertical bars. */
+function chosen(caller: Caller, header: string, allowed: readonly string[] | null): readonly string[] {
+  if (header.length > conditionCharsMax) throw badRequest(`the tenant header has more than ${conditionCharsMax} characters`)
+  const tenants = [...new Set(header.split('|').map((tenant) => tenant.trim()))]
+  for (const tenant of tenants) {
+    // An empty value would select the series of no tenant.
+    if (tenant === '' || Buffer.byteLength(tenant) > tenantBytesMax) throw badRequest(`a tenant must have 1 to ${tenantBytesMax} bytes`)
+    if (allowed?.includes(tenant) === false) {
+      throw new PromhiveError('FORBIDDEN', `${caller.toString()} may not use the tenant ${quote(tenant)} in this request`)
+    }
+  }
+  return tenants
+}

@@ -1,0 +1,17 @@
+// What follows from the right that a route declares.
+import { PromhiveError } from '../../../base/errors.ts'
+import { isUnsafeMethod } from '../cross-origin.ts'
+import type { Route } from '../routes.ts'
+import type { Caller } from './caller.ts'
+
+/** Throws FORBIDDEN if the caller lacks the right that the route needs. */
+export function demandRight(caller: Caller, { right }: Route): void {
+  if (right === 'none' || right === 'login' || caller.may(right)) return
+  throw new PromhiveError('FORBIDDEN', `${caller.toString()} does not have the right "${right}"`)
+}
+
+/** Whether a request belongs in the audit log: all changes do, except samples, pushes and alerts, which arrive too often. */
+export function isAudited({ right, readsOnly }: Route, method: string): boolean {
+  if (right === 'write') return method === 'DELETE'
+  return (right === 'silence' || right === 'admin') && isUnsafeMethod(method) && readsOnly !== true
+}

@@ -1,0 +1,136 @@
+// The backend as a tenant sees it. All reads of a restricted request pass through here (src/api/edge/access/scoped-routes.ts).
+// Methods are listed one by one, so that a new one does not compile until somebody has decided how to restrict it.
+import type { RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
+import { Cancel } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { emptyLabels, labelValue, metricNameLabel } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatchers } from '../../model/matching.ts'
+import type { Scope } from '../../model/scope.ts'
+import type { ApiBackend } from './backend.ts'
+import { maxTimeMs, minTimeMs } from './parameters.ts'
+import type { QueryBackend } from './query-routes.ts'
+import type { RulesBackend } from './rule-routes.ts'
+import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
+import type { TargetsBackend } from './target-routes.ts'
+
+/** The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them. */
+export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
+  const series = scopedSeries(backend.series, scope)
+  const labelValues = async (name: string, matchers: readonly Matcher[]): Promise<readonly string[]> =>
+    (await series.labelValues(name, { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }, new Cancel())).values
+  const targets = scopedTargets(backend.targets, scope, () => labelValues(metricNameLabel, []))
+  const rules = scopedRules(backend.rules, scope)
+  return {
+    ...backend,
+    queries: scopedQueries(backend.queries, scope),
+    series,
+    targets,
+    rules,
+    dashboards: backend.dashboards.over({ labelValues, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }),
+    cluster: null,
+  }
+}
+
+function closed(): never {
+  throw new PromhiveError('FORBIDDEN', 'this concerns the whole server, but the request is restricted to tenants')
+}
+
+function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): QueryBackend {
+  return {
+    query: (query, signal) => queries.query({ ...query, scope }, signal),
+    queryRange: (query, signal) => queries.queryRange({ ...query, scope }, signal),
+    cost: (query, range, signal) => queries.cost({ ...query, scope }, range, signal),
+    exemplars: (query, signal) => queries.exemplars({ ...query, selectors: query.selectors.map((one) => [...one, ...scope]) }, signal),
+    known: closed,
+    stop: closed,
+    lookbackMs: queries.lookbackMs,
+  }
+}
+
+function scopedSeries(series: SeriesBackend, scope: Scope): SeriesBackend {
+  // A selector needs a matcher that does not match the empty text, and a scope such as {env!="test"} has none.
+  const isSelector = compileMatchers(scope.matchers).some(({ isEmptyMatch }) => !isEmptyMatch)
+  const everything: readonly Matcher[] = isSelector
+    ? scope.matchers
+    : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...scope.matchers]
+  const narrowed = (matchers: readonly Matcher[]): readonly Matcher[] =>
+    matchers.length === 0 ? everything : [...matchers, ...scope.matchers]
+  const list = <Q extends SeriesQuery>(query: Q): Q => ({
+    ...query,
+    matchers: query.matchers.length === 0 ? [everything] : query.matchers.map(narrowed),
+  })
+  return {
+    reserving: (signal, advice, work) => series.reserving(signal, advice, work),
+    labelNames: (query, signal) => series.labelNames(list(query), signal),
+    labelValues: (name, query, signal) => series.labelValues(name, list(query), signal),
+    listed: (query, signal) => series.listed(list(query), signal),
+    latest: (query, signal) => series.latest(list(query), signal),
+    samples: (query, signal) => series.samples({ ...query, matchers: narrowed(query.matchers) }, signal),
+    chunks: (query, signal) => series.chunks({ ...query, matchers: narrowed(query.matchers) }, signal),
+  }
+}
+
+function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () => Promise<readonly string[]>): TargetsBackend {
+  const active = async () => (await targets.active()).filter(({ labels }) => scope.includes(labels))
+  return {
+    active,
+    // Dropped targets and failures of discovery have no final labels that would tell whose they are.
+    dropped: async () => [],
+    droppedCounts: async () => ({}),
+    discoveryTroubles: async () => [],
+    scrapePools: async () => [...new Set((await active()).map(({ scrapePool }) => scrapePool))],
+    metadata: async (metric) => scopedMetadata(await targets.metadata(metric), scope, metricNames),
+    alertmanagers: () => targets.alertmanagers(),
+    scrapePoolConfig: closed,
+    relabelSteps: closed,
+    scrapeNow: closed,
+    pause: closed,
+  }
+}
+
+/** The suffixes that the series of a metric family may have. */
+const suffixes = ['', '_total', '_info', '_bucket', '_count', '_sum', '_gcount', '_gsum']
+
+/**
+ * Metadata has no labels, so it is shown for the scope's own targets. A target of no tenant, such as kube-state-metrics, may have series of
+ * all of them: its metadata is shown for the metrics that the scope has, without the target's labels.
+ */
+async function scopedMetadata(
+  all: readonly TargetMetadata[],
+  scope: Scope,
+  metricNames: () => Promise<readonly string[]>,
+): Promise<TargetMetadata[]> {
+  const own = all.filter(({ target }) => scope.includes(target))
+  const matchers = compileMatchers(scope.matchers)
+  const isShared = ({ target }: TargetMetadata): boolean =>
+    !scope.includes(target) && matchers.every((one) => labelValue(target, one.name) === '' || one.matches(labelValue(target, one.name)))
+  const shared = all.filter(isShared)
+  if (shared.length === 0) return own
+  const names = new Set(await metricNames())
+  const families = new Map(shared.flatMap(({ entries }) => entries.map((entry) => [entry.metric, entry] as const)))
+  const entries = [...families.values()].filter(({ metric }) => suffixes.some((suffix) => names.has(metric + suffix)))
+  return [...own, { target: emptyLabels, entries }]
+}
+
+function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
+  return {
+    groups: async () =>
+      (await rules.groups())
+        .map((group) => ({ ...group, rules: group.rules.flatMap((rule) => scopedRule(rule, scope) ?? []) }))
+        .filter((group) => group.rules.length > 0),
+    evaluateNow: closed,
+    pause: closed,
+  }
+}
+
+/** A rule is visible if its own labels are in the scope, or those of one of its alerts. */
+function scopedRule(rule: RuleStatus, scope: Scope): RuleStatus | null {
+  const isOwn = scope.includes(rule.labels)
+  if (rule.kind === 'recording') return isOwn ? rule : null
+  const alerts = rule.alerts.filter(({ labels }) => scope.includes(labels))
+  if (!isOwn && alerts.length === 0) return null
+  const worst = (['firing', 'pending'] as const).find((state) => alerts.some((alert) => alert.state === state))
+  // The error of a shared rule may quote the series of other tenants.
+  return { ...rule, alerts, state: worst ?? (rule.state === 'unknown' ? 'unknown' : 'inactive'), lastError: isOwn ? rule.lastError : '' }
+}

@@ -1,0 +1,43 @@
+// The part of all series, alerts and targets that one request may read or write: those whose labels pass all of some matchers.
+import { escapeRegex } from '../base/escapes.ts'
+import { labelValue, quote, withLabel, type Labels } from './labels.ts'
+import type { Matcher } from './matcher.ts'
+import { compileMatchers, type CompiledMatcher } from './matching.ts'
+
+export class Scope {
+  readonly matchers: readonly Matcher[]
+  /** The matchers as PromQL. Scopes with the same text are equal. */
+  readonly text: string
+  readonly #compiled: readonly CompiledMatcher[]
+
+  /** Throws BAD_REQUEST if a pattern is invalid. */
+  constructor(matchers: readonly Matcher[]) {
+    this.matchers = matchers
+    this.text = `{${matchers.map(({ name, kind, value }) => `${/^\w+$/.test(name) ? name : quote(name)}${kind}${quote(value)}`).join(', ')}}`
+    this.#compiled = compileMatchers(matchers)
+  }
+
+  includes(labels: Labels): boolean {
+    return this.#compiled.every((matcher) => matcher.matches(labelValue(labels, matcher.name)))
+  }
+
+  /** The labels under which written data is stored: it gets each missing label that has only one allowed value. Null if it is outside. */
+  assign(labels: Labels): Labels | null {
+    let assigned = labels
+    for (const { name, kind, value } of this.matchers) {
+      if (kind === '=' && value !== '' && labelValue(assigned, name) === '') assigned = withLabel(assigned, name, value)
+    }
+    return this.includes(assigned) ? assigned : null
+  }
+
+  /** The reason for refusing labels that `assign` rejects. */
+  get refusal(): string {
+    return `this request may only write ${this.text}`
+  }
+}
+
+/** The matcher for exactly these values of a label. At least one is needed. */
+export function matcherOfValues(name: string, values: readonly string[]): Matcher {
+  if (values.length === 1) return { name, kind: '=', value: values[0]! }
+  return { name, kind: '=~', value: values.map(escapeRegex).join('|') }
+}
