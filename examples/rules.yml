@@ -25,6 +25,13 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} takes no samples'
+      - alert: SeriesLimitNear
+        expr: promhive_series_limit_used / promhive_series_limit > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} will soon refuse new series: /tsdb-status shows what has grown'
       - alert: ConfigReloadFailed
         expr: prometheus_config_last_reload_successful == 0
         for: 5m

@@ -9,7 +9,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { appendAll } from '../../src/base/append-all.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
-import { isRepeatable } from '../../protocols/bus/write-batch.ts'
+import { isRepeatable, type LimitsOf } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/main/appender.ts'
 import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 import { ConfirmedEnds } from './confirmed-ends.ts'
@@ -38,6 +38,7 @@ type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: numbe
 export interface Announcer {
   readonly publisher: number
   openSeries(shard: ShardId): OpenSeries
+  limitsOf(shard: ShardId): LimitsOf
   /** Called when a log that starts at `first` has replaced a lost one. Records in the lost log get no ack; they are resent. */
   replaced(shard: ShardId, first: Offset): void
 }
@@ -359,8 +360,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   #announcementsFor(shard: ShardId, { publisher, sequence }: RecordId): HintedRecord[] {
-    const open = publisher === this.#announcer?.publisher ? this.#announcer.openSeries(shard) : this.#series?.earlier(shard, publisher)
-    const records = open?.recordsBefore(Math.floor(sequence / 2), this.#log.recordBytesMax / 2, this.#clock.nowMs()) ?? []
+    const own = publisher === this.#announcer?.publisher ? this.#announcer : null
+    const open = own?.openSeries(shard) ?? this.#series?.earlier(shard, publisher)
+    // Which series of an earlier run were exempt from the limits is not known, so none of them is refused.
+    const records =
+      open?.recordsBefore(Math.floor(sequence / 2), this.#log.recordBytesMax / 2, this.#clock.nowMs(), own?.limitsOf(shard)) ?? []
     // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
     return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
   }

@@ -25,6 +25,8 @@ type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, pu
  */
 type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
 
+/** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
+const batchBytesMax = 256 << 10
 /** The longest that an ack is held. An old leader that still claims the shard by then is connected, and receives the records too. */
 const claimedMsMax = unresponsiveMs + 1_000
 
@@ -137,6 +139,8 @@ export class RecordAcks {
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
     if (writer === number) return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial) : undefined
     if (writer === 0) return
+    const waitingBytes = this.#waiting.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
+    if (waitingBytes > 0 && waitingBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
     if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
     let acks = this.#waiting.get(writer)
     if (acks === undefined) this.#waiting.set(writer, (acks = { offsets: [], refusals: [] }))

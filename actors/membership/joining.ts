@@ -25,6 +25,8 @@ export type MembershipOptions = Readonly<{
   address: string
   /** Returns the current address and the SHA-256 of the HTTP server's certificate ('' for none). Default: `address`, no certificate. */
   reachedBy?: () => ReachedBy
+  /** The node's memory for series. Default: no limit. */
+  headBytes?: number
   /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
   setDataAside: (() => Promise<void>) | null
   /** The number of shards and of replicas per shard. Both apply only if this node founds the hive. */
@@ -120,6 +122,11 @@ export function randomHex(random: Random, bytes: number): string {
   return Buffer.from(random.bytes(bytes)).toString('hex')
 }
 
+/** The node's memory for series, as the table has it. */
+export function headBytesOf({ headBytes = Infinity }: MembershipOptions): number {
+  return headBytes === Infinity ? 0 : headBytes
+}
+
 export function reachedBy({ address, reachedBy: now }: MembershipOptions): ReachedBy {
   return now?.() ?? { address, certificate: '' }
 }
@@ -154,6 +161,7 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
       address,
       certificate,
       reads: recordFormats.newest,
+      headBytes: headBytesOf(options),
       state,
       incarnation: before?.incarnation,
     }

@@ -25,6 +25,7 @@ import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './me
 import { scopedBus } from './scoped-bus.ts'
 import {
   checkRoom,
+  headBytesOf,
   hereSubject,
   join,
   randomHex,
@@ -85,6 +86,7 @@ export class NodeMembership implements Membership {
   /** When this node ended its work, by the monotonic clock; null while it works. */
   #endedMs: number | null = null
   #timer: Timer | null = null
+  readonly #headBytes: number
   readonly #reachedBy: () => ReachedBy
   #isPublishingEntry = false
   #planning = false
@@ -96,6 +98,7 @@ export class NodeMembership implements Membership {
 
   private constructor(number: NodeId, localTable: LocalTable, options: MembershipOptions, deps: MembershipDependencies) {
     this.number = number
+    this.#headBytes = headBytesOf(options)
     this.#reachedBy = () => reachedBy(options)
     this.#deps = deps
     this.#localTable = localTable
@@ -526,15 +529,18 @@ export class NodeMembership implements Membership {
   async #publishEntry(): Promise<void> {
     if (this.#isPublishingEntry) return
     const { address, certificate } = this.#reachedBy()
-    // An older release drops `reads` and `incarnation` whenever it changes the table.
+    // An older release drops `reads`, `headBytes` and `incarnation` whenever it changes the table.
     const reads = recordFormats.newest
+    const headBytes = this.#headBytes
     const change = (table: ClusterTable): Partial<ClusterTable> | null => {
       const entry = nodeOf(table, this.number)
       const incarnation = this.#incarnation ?? entry?.incarnation
       if (entry === undefined || this.fence !== null) return null
       const isReached = entry.address === address && entry.certificate === certificate
-      if (isReached && entry.reads === reads && entry.incarnation?.id === incarnation?.id) return null
-      return { nodes: table.nodes.map((node) => (node === entry ? { ...entry, address, certificate, reads, incarnation } : node)) }
+      if (isReached && entry.reads === reads && entry.headBytes === headBytes && entry.incarnation?.id === incarnation?.id) return null
+      return {
+        nodes: table.nodes.map((node) => (node === entry ? { ...entry, address, certificate, reads, headBytes, incarnation } : node)),
+      }
     }
     if (change(this.table) === null) return
     this.#isPublishingEntry = true

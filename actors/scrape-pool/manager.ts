@@ -13,6 +13,7 @@ import { BodyMemory } from '../../src/ports/body-buffer.ts'
 import type { RelabelRule } from '../../src/relabel/rule.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Http, HttpClient } from '../../src/ports/http.ts'
+import { ScrapeMemory } from '../../src/scrape/scrape-memory.ts'
 import { BufferPool } from '../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../src/scrape/metrics.ts'
 import type { ScrapeFeatures, ScrapeOptions } from '../../src/scrape/options.ts'
@@ -31,6 +32,8 @@ import { ScrapePool, type SlotSupplies } from './pool.ts'
 export type ScrapeManagerSetup = Readonly<{
   runtime: ActorRuntime
   appender: Appender
+  /** Default: no limit. */
+  memory?: ScrapeMemory
   clock: Clock
   http: Http
   logger: Logger
@@ -70,13 +73,15 @@ export class ScrapeManager {
 
   constructor(setup: ScrapeManagerSetup) {
     this.#setup = setup
+    const { memory = new ScrapeMemory() } = setup
     this.#supplies = {
       appender: setup.appender,
       clock: setup.clock,
       metrics: scrapeMetrics(setup.metrics),
       features: setup.features,
       buffers: new BufferPool(setup.hashSeed),
-      bodies: new BodyMemory(),
+      bodies: new BodyMemory(memory.spareBytesMax),
+      memory,
       userAgent: setup.userAgent,
     }
     this.#slotting = {

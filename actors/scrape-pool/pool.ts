@@ -143,7 +143,7 @@ export class ScrapePool {
     this.#slotting.steps.set(this, 0)
     for (const gauge of [metrics.poolTargetLimit, metrics.poolTargets, metrics.poolSymbols]) gauge.remove(jobName)
     for (const counter of [metrics.poolSyncs, metrics.syncFailed]) counter.remove(jobName)
-    metrics.syncLength.remove(jobName)
+    for (const durations of [metrics.syncLength, metrics.syncLengthHistogram]) durations.remove(jobName)
   }
 
   /** Ends the scraping of a job that was removed from the configuration. The series of all targets end with staleness markers. */

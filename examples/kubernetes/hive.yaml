@@ -3298,6 +3298,26 @@ data:
         for: 5m
         labels:
           severity: critical
+      - alert: PromhiveSeriesLimitNear
+        annotations:
+          description: '{{ $value | humanizePercentage }} of the limit by {{ $labels.by
+            }} {{ $labels.value }} is used. /tsdb-status shows what has grown.'
+          summary: New series will soon be refused.
+        expr: promhive_series_limit_used{job="promhive"} / promhive_series_limit{job="promhive"}
+          > 0.8
+        for: 5m
+        labels:
+          severity: warning
+      - alert: PromhiveSeriesRefused
+        annotations:
+          description: The limit by {{ $labels.by }} {{ $labels.value }} has refused {{
+            $value | humanize }} samples. /tsdb-status names the metric and the label.
+          summary: New series are refused, so queries and alerts may miss data.
+        expr: |
+          increase(promhive_series_limit_refused_samples_total{job="promhive"}[5m]) > 0
+          or (promhive_series_limit_refused_samples_total{job="promhive"} unless promhive_series_limit_refused_samples_total{job="promhive"} offset 5m)
+        labels:
+          severity: critical
       - alert: PromhiveMainThreadBusy
         annotations:
           description: Work on {{ $labels.namespace }}/{{ $labels.pod }} waits {{ $value

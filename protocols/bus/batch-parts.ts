@@ -3,12 +3,15 @@ import { Packr } from 'msgpackr/pack'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
+import type { ShardLimits } from '../../src/model/series-limits.ts'
 import { corrupt } from './batch-columns.ts'
 
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
 export type BatchExemplar = Readonly<{ ref: number; labels: readonly string[]; value: number; timeMs: number; hasTime: boolean }>
 /** Samples of matching series within [startMs, endMs] are deleted. */
 export type BatchDeletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
+/** The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is never refused. */
+export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
 
 /**
  * A decoded batch. The columns are views: of the record, or of the BatchColumns it was decoded into,
@@ -28,6 +31,8 @@ export type WriteBatch = Readonly<{
   startTimes: Float64Array | null
   /** For readAnnouncements. */
   announcements: Announcements
+  /** Null: all announced series are admitted. */
+  limits: BatchLimits | null
   released: Uint32Array
   histograms: readonly BatchHistogram[]
   exemplars: readonly BatchExemplar[]
@@ -58,4 +63,17 @@ export function unpacked<T>(bytes: Uint8Array): readonly T[] {
   }
   if (!Array.isArray(items)) throw corrupt('a section is not a list')
   return items as T[]
+}
+
+/**
+ * The limits are stored as a last exemplar that belongs to no series. Release 0.1 ignores it, so that it can still replay the log, where a
+ * section of their own would make it skip the whole record.
+ */
+export function packedExemplars(exemplars: readonly BatchExemplar[], limits: BatchLimits | null): Uint8Array {
+  return packed(limits === null ? exemplars : [...exemplars, { ref: -1, labels: [], value: 0, timeMs: 0, hasTime: false, limits }])
+}
+export function unpackedExemplars(bytes: Uint8Array): Pick<WriteBatch, 'exemplars' | 'limits'> {
+  const items = unpacked<BatchExemplar & { limits?: BatchLimits }>(bytes)
+  const limits = items.at(-1)?.limits ?? null
+  return { exemplars: limits === null ? items : items.slice(0, -1), limits }
 }

@@ -34,6 +34,8 @@ export type ClusterNode = Readonly<{
   certificate?: string | undefined
   /** The newest format of records that the node can apply; missing: 1. */
   reads?: number | undefined
+  /** The node's memory for series, 0 for no limit; missing if its release has no series limits. */
+  headBytes?: number | undefined
   state: NodeState
   /** The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last. */
   incarnation?: Incarnation | undefined
@@ -96,6 +98,7 @@ const node = object({
   address: text,
   certificate: withDefault<string | undefined>(text, undefined),
   reads: withDefault<number | undefined>(count, undefined),
+  headBytes: withDefault<number | undefined>(count, undefined),
   state,
   incarnation: withDefault<Incarnation | undefined>(object({ epoch: count, id: text }), undefined),
 })
@@ -178,6 +181,18 @@ export function logOf({ logs }: TableRow): Offset {
 /** Whether all members, also those that are down, can apply records of a format. */
 export function allRead({ nodes }: ClusterTable, format: number): boolean {
   return nodes.every(({ state: its, reads = 1 }) => its === 'left' || reads >= format)
+}
+
+/** The memory for the series of one shard, on the node that has the least for each of its replicas; null if a member has no limits yet. */
+export function shardHeadBytes({ nodes, rows }: ClusterTable): number | null {
+  let least = Infinity
+  for (const { number, state: its, headBytes } of nodes) {
+    if (its === 'left') continue
+    if (headBytes === undefined) return null
+    const replicas = rows.filter(({ ready, learning }) => ready.includes(number) || learning.includes(number)).length
+    if (headBytes > 0 && replicas > 0) least = Math.min(least, headBytes / replicas)
+  }
+  return least
 }
 
 export function nodeOf(from: ClusterTable, number: NodeId): ClusterNode | undefined {

@@ -70,6 +70,7 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
     histograms: unpacked<BatchHistogram>(part(sizes[0])),
     exemplars: unpacked<BatchExemplar>(part(sizes[1])),
     deletions: unpacked<BatchDeletion>(part(sizes[2])),
+    limits: null,
     startTimes: null,
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,
   }

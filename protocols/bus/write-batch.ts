@@ -12,7 +12,7 @@
 //                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
 //                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
 //                  In record format 2, a replica tag may precede the label bytes (src/model/replica-tag.ts)
-//   histograms, exemplars, deletions: msgpack arrays, because they are rare
+//   histograms, exemplars, deletions: msgpack arrays, because they are rare. The series limits follow the exemplars (batch-parts.ts)
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
 // Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (write-batch-plain.ts).
@@ -25,7 +25,8 @@ import type { SampleBatch } from '../../src/model/appender.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
-import { packed, unpacked, type Announcements, type BatchDeletion, type BatchExemplar, type BatchHistogram } from './batch-parts.ts'
+import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
+import type { Announcements, BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits } from './batch-parts.ts'
 import { decodePlainBatch, isPlainBatch } from './write-batch-plain.ts'
 
 const magic = 0x32425750
@@ -112,6 +113,8 @@ export function announcementBytesOf(record: Uint8Array): number {
 export function appendedMsOf(record: Uint8Array): number {
   return record.length < 24 ? 0 : new DataView(record.buffer, record.byteOffset).getFloat64(16, true)
 }
+
+export type LimitsOf = (announcements: Uint8Array) => BatchLimits | null
 
 /** Collects what goes into one record; reused after `encode`. */
 export class WriteBatchBuilder {
@@ -290,8 +293,9 @@ export class WriteBatchBuilder {
   /**
    * Returns the record in a new buffer, which the caller may transfer.
    * The builder is empty afterwards, except for refs that later records release.
+   * @param limitsOf returns the limits for the record's announcements.
    */
-  encode(appendedMs: number, outOfOrderWindowMs = 0): Uint8Array {
+  encode(appendedMs: number, outOfOrderWindowMs = 0, limitsOf?: LimitsOf): Uint8Array {
     const n = this.length
     packing.length = 0
     packValues(this.#values, this.#bits, n, packing)
@@ -307,7 +311,7 @@ export class WriteBatchBuilder {
     const announcements = this.#announcements.length
     const released = this.releaseCount
     const histograms = packed(this.#histograms)
-    const exemplars = packed(this.#exemplars)
+    const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null)
     const deletions = packed(this.#deletions)
     const timesAt = headerBytes + valueBytes
     const refsAt = timesAt + timeBytes
@@ -400,7 +404,7 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
     released: Uint32Array.from({ length: released }, (_, i) => size(releasedAt + i * 4)),
     announcements: { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 },
     histograms: unpacked<BatchHistogram>(part(size(28))),
-    exemplars: unpacked<BatchExemplar>(part(size(32))),
+    ...unpackedExemplars(part(size(32))),
     deletions: unpacked<BatchDeletion>(part(size(40))),
     startTimes: size(36) === 0 ? null : unpackStarts(part(size(36)), n),
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,

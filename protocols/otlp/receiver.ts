@@ -10,6 +10,7 @@ import { takeSlice, type SliceClock } from '../../src/base/slices.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
+import { cacheSize } from '../remote/series-cache.ts'
 import { otlpTypes, type OtlpOutcome } from './response.ts'
 import { OtlpDecoder, type OtlpOptions } from './decoder.ts'
 import { protobufOfJson } from './json.ts'
@@ -23,6 +24,8 @@ export type OtlpReceiverDependencies = Readonly<{
   options: () => OtlpOptions
   /** The seed of the series cache's hash. Must be random. */
   seed: number
+  /** The memory for series, which also bounds the cache. Default: no limit. */
+  headBytes?: number
 }>
 
 const { json, protobuf } = otlpTypes
@@ -87,6 +90,12 @@ export class OtlpReceiver {
     return appending
   }
 
+  /** Releases idle and refused series. Must be called every `refusedRetryMs`. */
+  async sweep(): Promise<void> {
+    while (this.#turn !== null) await this.#turn
+    this.#decoder?.sweep(this.#deps.clock.nowMs())
+  }
+
   /** Releases all series handles. */
   close(): void {
     this.#decoder?.cache.clear()
@@ -99,7 +108,8 @@ export class OtlpReceiver {
     const options = this.#deps.options()
     if (this.#decoder === null || options !== this.#options) {
       this.close()
-      const cache = { bytesMax: 256 << 20, entriesMax: 2_000_000, idleMs: 10 * 60_000, seed: this.#deps.seed }
+      const size = cacheSize({ bytesMax: 256 << 20, entriesMax: 2_000_000 }, this.#deps.headBytes)
+      const cache = { ...size, idleMs: 10 * 60_000, seed: this.#deps.seed }
       this.#decoder = new OtlpDecoder(this.#deps.appender, cache, options)
       this.#options = options
     }
@@ -116,13 +126,15 @@ export class OtlpReceiver {
       const infos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
       const appending = decoder.zeros.append(appender, decoder.columns)
       decoder.releaseLoose()
-      const [result] = await Promise.all([appending, infos])
-      if (result !== null && result.firstError !== '') {
-        problems.push(result.firstError)
+      const [result, ofInfos] = await Promise.all([appending, infos])
+      const limited = [result, ofInfos].map((one) => (one === null ? '' : decoder.limited(one))).find((text) => text !== '')
+      if (limited !== undefined) problems.push(limited)
+      if (result !== null && (result.firstError !== '' || result.overLimit > 0)) {
+        if (result.firstError !== '') problems.push(result.firstError)
         // the counts are of rejected samples, of which a histogram may have many
-        const { outOfOrder, duplicate, outOfBounds, tooOld } = result
+        const { outOfOrder, duplicate, outOfBounds, tooOld, overLimit } = result
         const rejectedMax = result.appended > 0 ? points - 1 : points
-        rejected = Math.min(rejectedMax, rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld))
+        rejected = Math.min(rejectedMax, rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld + overLimit))
       }
       this.#exemplarsOutOfOrder.inc(result?.exemplarsOutOfOrder ?? 0)
     } catch (thrown) {

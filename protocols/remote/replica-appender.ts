@@ -48,6 +48,7 @@ export class ReplicaAppender implements Appender {
     return this.#appender.openBytes(this.#isTagging && this.#labels.replace(labels, this.#tagged) ? this.#tagged.written() : labels)
   }
   open: Appender['open'] = (labels) => this.#appender.open(labels)
+  isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
   release: Appender['release'] = (handle) => this.#appender.release(handle)
   append: Appender['append'] = (batch) => this.#appender.append(batch)
 }

@@ -25,6 +25,12 @@ export type SeriesCacheOptions = Readonly<{
   seed: number
 }>
 
+/** The size of a receiver's cache: the usual one, or less if the memory for series is small. */
+export function cacheSize(usual: Pick<SeriesCacheOptions, 'bytesMax' | 'entriesMax'>, headBytes = Infinity): typeof usual {
+  const bytesMax = Math.min(usual.bytesMax, headBytes / 3)
+  return { bytesMax, entriesMax: Math.min(usual.entriesMax, Math.floor(bytesMax / 128)) }
+}
+
 export class SeriesCache {
   readonly #options: SeriesCacheOptions
   readonly #segmentsMax: number
@@ -166,6 +172,30 @@ export class SeriesCache {
     this.#insert(hash, entry)
     this.#follow(entry)
     return true
+  }
+
+  /** The bytes of the entry with this handle; null if there is none. Takes a pass over all entries. */
+  bytesOf(handle: number): Uint8Array | null {
+    let entry = -1
+    do entry = this.#handles.indexOf(handle, entry + 1)
+    while (entry >= 0 && this.#offsets[entry] === none)
+    if (entry < 0) return null
+    const offset = this.#offsets[entry]!
+    const at = (offset & (segmentBytes - 1)) + headerBytes
+    return this.#segments[offset >>> 20]!.bytes.subarray(at, at + this.lengthOf(entry))
+  }
+
+  /** Removes all idle entries, also those of the current segment, and those with unwanted handles. */
+  sweep(nowMs: number, isUnwanted: (handle: number) => boolean): void {
+    this.#nowMs = nowMs
+    const before = seconds(nowMs - this.#options.idleMs)
+    const { evictions } = this
+    for (let entry = 0; entry < this.#entryEnd; entry++) {
+      const offset = this.#offsets[entry]!
+      if (offset !== none && (this.#used[entry]! < before || isUnwanted(this.#handles[entry]!)))
+        this.#evict(entry, this.#segments[offset >>> 20]!)
+    }
+    if (this.evictions > evictions) for (let n = this.#segments.length; n > 0; n--) this.#collect(false)
   }
 
   /** Removes all entries. */

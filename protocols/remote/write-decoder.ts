@@ -1,5 +1,5 @@
 // The result of decoding a remote-write message, and the code that the decoders for its versions share.
-import type { Appender, SeriesHandle } from '../../src/model/appender.ts'
+import type { Appender, AppendResult, SeriesHandle } from '../../src/model/appender.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import { copyToSchema } from '../../src/model/histogram-arithmetic.ts'
 import { checkHistogram } from '../../src/model/histogram-check.ts'
@@ -7,6 +7,7 @@ import { decodeLabels, labelBytes } from '../../src/model/label-bytes.ts'
 import { printLabels } from '../../src/model/labels.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { limits } from '../../src/base/limits.ts'
+import { limitText } from '../../src/model/series-limits.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { ProtoReader } from './protobuf.ts'
 import { LabelRanges } from './series-labels.ts'
@@ -48,9 +49,14 @@ export abstract class WriteDecoder {
   /** The partitions of the cache by the text of their scopes. Numbers are never reused; 0 is that of unrestricted requests. */
   readonly #partitions = new Map<string, number>()
   #partitionLast = 0
+  /** Whether the cache may have series that a limit has refused. */
+  #hasRefused = false
+  #missesAtSweep = 0
+  readonly #missesPerSweep: number
 
   constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>) {
     this.appender = appender
+    this.#missesPerSweep = cache.entriesMax / 8
     this.cache = new SeriesCache({ ...cache, release: (handle) => this.#loose.push(handle) })
   }
 
@@ -77,6 +83,8 @@ export abstract class WriteDecoder {
     this.invalidLabels = 0
     this.firstInvalid = ''
     this.timeMaxMs = nowMs + aheadMaxMs
+    // A flood of refused series must not push the others out of the cache
+    if (this.#hasRefused && this.cache.misses - this.#missesAtSweep > this.#missesPerSweep) this.sweep(nowMs)
     this.releaseLoose()
     this.cache.begin(nowMs)
     this.reader.reset(bytes, view, start, end)
@@ -87,6 +95,29 @@ export abstract class WriteDecoder {
     if (this.#loose.length === 0) return
     for (const handle of this.#loose) this.appender.release(handle)
     this.#loose = []
+  }
+
+  /** Releases idle series, which count for the limits until then, and refused ones, so that they are tried again. Not during decoding. */
+  sweep(nowMs: number): void {
+    const hasRefused = this.#hasRefused
+    this.#hasRefused = false
+    this.#missesAtSweep = this.cache.misses
+    this.cache.sweep(nowMs, (handle) => hasRefused && this.appender.isRefused(handle))
+    this.releaseLoose()
+  }
+
+  /** Must be called with the result of each append. Returns the problem for the sender if a limit has refused series, otherwise ''. */
+  limited({ firstOverLimit }: AppendResult): string {
+    if (!firstOverLimit) return ''
+    this.#hasRefused = true
+    const key = this.cache.bytesOf(firstOverLimit.handle)
+    const series = key === null ? '' : this.printKey(key)
+    return `series limit: new series were refused, because ${limitText(firstOverLimit.cause)}${series === '' ? '' : `; the first is ${series}`}`
+  }
+
+  /** The labels for which the cache has this key, for messages; '' if they cannot be told from it. */
+  protected printKey(_key: Uint8Array): string {
+    return ''
   }
 
   protected abstract message(): void

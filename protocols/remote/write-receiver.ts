@@ -13,7 +13,7 @@ import type { AppendResult, Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { ProtoReader } from './protobuf.ts'
 import { ReplicaAppender, type ReplicaOptions } from './replica-appender.ts'
-import type { SeriesCache } from './series-cache.ts'
+import { cacheSize, type SeriesCache } from './series-cache.ts'
 import { decodeSlackBytes, decodeSnappy, snappyLength } from './snappy.ts'
 import type { WriteDecoder } from './write-decoder.ts'
 import { WriteV1Decoder } from './write-v1.ts'
@@ -45,6 +45,8 @@ export type WriteReceiverOptions = Readonly<{
   cacheEntriesMax?: number
   cacheBytesMax?: number
   cacheIdleMs?: number
+  /** The memory for series, which also bounds the caches. Default: no limit. */
+  headBytes?: number
 }>
 
 /** `message` is plain text for the body, without a newline; '' on success. `written` is null if the answer must not contain it. */
@@ -81,8 +83,7 @@ export class WriteReceiver {
   constructor(options: WriteReceiverOptions) {
     this.#options = options
     const cache = {
-      bytesMax: options.cacheBytesMax ?? 512 << 20,
-      entriesMax: options.cacheEntriesMax ?? 4_000_000,
+      ...cacheSize({ bytesMax: options.cacheBytesMax ?? 512 << 20, entriesMax: options.cacheEntriesMax ?? 4_000_000 }, options.headBytes),
       idleMs: options.cacheIdleMs ?? 10 * 60_000,
       seed: options.seed,
     }
@@ -198,6 +199,11 @@ export class WriteReceiver {
     return worst ?? outcomes[0]!
   }
 
+  /** Releases idle and refused series. Must be called every `refusedRetryMs`. */
+  sweep(): void {
+    for (const decoder of [this.#v1, this.#v2]) decoder.sweep(this.#options.nowMs())
+  }
+
   /** Releases all series handles. */
   close(): void {
     for (const decoder of [this.#v1, this.#v2]) {
@@ -216,7 +222,7 @@ export class WriteReceiver {
         const appending = this.#options.appender.append(columns.batch())
         this.#v1.releaseLoose()
         const result = await appending
-        if (refusal === '') refusal = result.firstError
+        refusal = [refusal || result.firstError, this.#v1.limited(result)].filter((text) => text !== '').join('\n')
         this.#withoutMetadata.inc(result.pending ? samples : result.appended)
       }
     } catch (thrown) {
@@ -237,7 +243,10 @@ export class WriteReceiver {
       const appending = zeros.append(this.#options.appender, columns)
       this.#v2.releaseLoose()
       const result = await appending
-      if (result !== null && !result.pending) {
+      // Even without an ack, the series that were refused earlier are known
+      const limited = result === null ? '' : this.#v2.limited(result)
+      if (limited !== '') problems.push(limited)
+      if (result !== null && (!result.pending || limited !== '')) {
         written.samples -= refusedIn(result) - result.histogramsRefused
         written.histograms -= result.histogramsRefused
         written.exemplars -= result.exemplarsOutOfOrder
@@ -288,7 +297,7 @@ function refused(status: number, message: string): WriteOutcome {
 }
 
 function refusedIn(result: AppendResult): number {
-  return result.outOfOrder + result.duplicate + result.outOfBounds + result.tooOld
+  return result.outOfOrder + result.duplicate + result.outOfBounds + result.tooOld + result.overLimit
 }
 
 function messageOfType(contentType: string): WriteMessage | { problem: string } {

@@ -7,6 +7,7 @@
 // Source: prometheus prompb/remote.proto, types.proto. The fast path handles the form that every sender writes: labels first and
 // contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill the same columns.
+import { viewOf } from '../../src/base/byte-ranges.ts'
 import { hasRepeatedName, labelsFrom, type Labels } from '../../src/model/labels.ts'
 import { tooFarAhead, WriteDecoder } from './write-decoder.ts'
 import { usualLabels } from './series-labels.ts'
@@ -213,6 +214,18 @@ export class WriteV1Decoder extends WriteDecoder {
     if (usualLabels(reader.bytes, start, end, this.canonical)) {
       return this.openBytes(this.canonical.written(), reader.bytes, reader.view, start, end)
     }
+    this.#labels(start, end)
+    return this.open(reader.bytes, reader.bytes, reader.view, start, end)
+  }
+
+  protected override printKey(key: Uint8Array): string {
+    this.reader.reset(key, viewOf(key), 0, key.length)
+    this.#labels(0, key.length)
+    return this.ranges.print(key)
+  }
+
+  #labels(start: number, end: number): void {
+    const reader = this.reader
     const outer = reader.end
     this.ranges.clear()
     reader.at = start
@@ -221,7 +234,6 @@ export class WriteV1Decoder extends WriteDecoder {
       this.#label(reader.span())
     }
     reader.end = outer
-    return this.open(reader.bytes, reader.bytes, reader.view, start, end)
   }
 
   #label(end: number): void {

@@ -7,7 +7,7 @@
 //
 // Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers differ from request
 // to request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
-import { ByteWriter } from '../../src/base/bytes.ts'
+import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import { hasRepeatedName, labelsFrom } from '../../src/model/labels.ts'
 import { metricTypes } from '../../src/model/metadata.ts'
@@ -247,6 +247,20 @@ export class WriteV2Decoder extends WriteDecoder {
     const known = this.known(key)
     if (known >= 0) return known
     return overrides ? this.#openTyped(type, unit) : this.#openRefs()
+  }
+
+  protected override printKey(key: Uint8Array): string {
+    // A key may end with a type and a unit, which look like the beginning of a label
+    if (this.#options.typeAndUnitLabels) return ''
+    const reader = new ByteReader(key)
+    this.ranges.clear()
+    while (reader.remaining() > 0) {
+      const nameLength = reader.raw(reader.uvarint()).length
+      const nameEnd = reader.position
+      const valueLength = reader.raw(reader.uvarint()).length
+      this.ranges.push(nameEnd - nameLength, nameEnd, reader.position - valueLength, reader.position)
+    }
+    return this.ranges.print(key)
   }
 
   #openRefs(): number {

@@ -35,6 +35,8 @@ export const limits = {
   silencesBytesMax: 64 << 20,
   /** Size of a YAML file with configuration or rules. */
   configBytesMax: 64 << 20,
+  /** Size of the limits in the file of `--storage.limits.file`, as JSON. Every record that announces series carries them. */
+  seriesLimitsBytesMax: 64 << 10,
 } as const
 
 assert(limits.walRecordBytesMax * 2 <= limits.walSegmentBytes, 'a WAL segment must hold two of the largest records')

@@ -1,5 +1,6 @@
 import type { Histogram } from './histogram.ts'
 import type { Labels } from './labels.ts'
+import type { LimitCause } from './series-limits.ts'
 
 /** Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned 32-bit number. */
 export type SeriesHandle = number
@@ -11,10 +12,13 @@ export interface Appender {
   /**
    * Opens a handle for a label set. This is fast enough for each new line of a scrape.
    * Opening the same labels twice gives two handles for one series.
+   * @param isExempt no series limit refuses the series.
    */
-  open(labels: Labels): SeriesHandle
+  open(labels: Labels, isExempt?: boolean): SeriesHandle
   /** Like `open`, with canonical label bytes (src/model/label-bytes.ts), for callers that have no strings. The bytes are copied. */
   openBytes(labels: Uint8Array): SeriesHandle
+  /** Whether a limit has refused the series. Its samples are then dropped; to try again, release the handle and open another one. */
+  isRefused(handle: SeriesHandle): boolean
   /** Releases a handle, which must not be used again. Earlier appends are not affected. */
   release(handle: SeriesHandle): void
   /**
@@ -50,6 +54,9 @@ export type AppendResult = Readonly<{
   duplicate: number
   outOfBounds: number
   tooOld: number
+  /** Samples of new series that a limit has refused; then the first such series with its cause, or null. */
+  overLimit: number
+  firstOverLimit: Readonly<{ handle: SeriesHandle; cause: LimitCause }> | null
   /** How many of the refused samples were native histograms. */
   histogramsRefused: number
   exemplarsOutOfOrder: number
@@ -58,3 +65,6 @@ export type AppendResult = Readonly<{
   /** The reason for the first refusal in Prometheus' words; '' if there was none. */
   firstError: string
 }>
+
+/** Writers try a refused series again after this time. */
+export const refusedRetryMs = 60_000

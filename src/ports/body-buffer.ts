@@ -3,10 +3,12 @@
 //   BodyBuffer (one request) ──reserve──▶ takes a free piece of BodyMemory, or creates one ──free──▶ the piece is free again
 //
 // A buffer has memory only from its first byte until `free`, so a thousand requests that wait for slow servers need no memory.
+import { freeColumn } from '../base/short-lived-columns.ts'
 
 const nothing = new Uint8Array(0)
+const acceptsAll = (): boolean => true
 
-/** Limits: number of free pieces, size of one piece, and size of all. Larger pieces are left to the garbage collector. */
+/** Limits: number of free pieces, size of one piece, and size of all. Larger pieces are freed. */
 const sparesMax = 8
 const spareBytesMax = 32 << 20
 const allSparesBytesMax = 64 << 20
@@ -22,6 +24,13 @@ export class BodyMemory {
   /** Size of the largest body in this round of bodies, and in the previous one. */
   #largest = 0
   #largestBefore = 0
+
+  readonly #heldMax: number
+
+  /** @param spareBytes a lower limit for the size of all free pieces. */
+  constructor(spareBytes = Infinity) {
+    this.#heldMax = Math.min(spareBytes, allSparesBytesMax)
+  }
 
   /** A buffer without memory. */
   buffer(): BodyBuffer {
@@ -58,10 +67,11 @@ export class BodyMemory {
       for (let i = this.#spares.length - 1; i >= 0; i--) if (this.#spares[i]!.length > needed) this.#remove(i)
       if (piece.length > needed) return
     }
-    if (piece.length === 0 || piece.length > spareBytesMax) return
+    if (piece.length === 0) return
+    if (piece.length > Math.min(spareBytesMax, this.#heldMax)) return freeColumn(piece)
     this.#spares.push(piece)
     this.#held += piece.length
-    while (this.#spares.length > sparesMax || this.#held > allSparesBytesMax) this.#remove(this.#smallest())
+    while (this.#spares.length > sparesMax || this.#held > this.#heldMax) this.#remove(this.#smallest())
   }
 
   #smallest(): number {
@@ -83,6 +93,8 @@ export class BodyBuffer {
   /** The memory. Only the first `length` bytes are valid. Replaced when the buffer grows. */
   bytes: Uint8Array<ArrayBuffer> = nothing
   length = 0
+  /** Asked with the size of the body as it arrives, compressed or not. False makes the request fail with TOO_LARGE. */
+  accepts: (bytes: number) => boolean = acceptsAll
 
   constructor(memory: BodyMemory | null = null) {
     this.#memory = memory

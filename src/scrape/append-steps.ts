@@ -43,6 +43,8 @@ export function sumResults(results: readonly AppendResult[]): AppendResult {
     sum.duplicate += result.duplicate
     sum.outOfBounds += result.outOfBounds
     sum.tooOld += result.tooOld
+    sum.overLimit += result.overLimit
+    sum.firstOverLimit ??= result.firstOverLimit
     sum.histogramsRefused += result.histogramsRefused
     sum.exemplarsOutOfOrder += result.exemplarsOutOfOrder
     sum.pending ||= result.pending

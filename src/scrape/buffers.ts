@@ -2,6 +2,7 @@
 // A scrape usually returns it before another one needs it, so all targets share one set.
 // A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
 import { Serial } from '../base/serial.ts'
+import { freeColumn } from '../base/short-lived-columns.ts'
 import { LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
 import { BatchBuilder } from './batch.ts'
 import { FlatLayout, PrefixIndex } from './layout.ts'
@@ -28,6 +29,7 @@ export class LayoutScratch {
 
   trim(): void {
     if (this.before.bytes.length + this.after.bytes.length <= keptBytesMax) return
+    for (const { bytes, starts, handles } of [this.before, this.after]) for (const column of [bytes, starts, handles]) freeColumn(column)
     this.before = new FlatLayout()
     this.after = new FlatLayout()
     this.known = new PrefixIndex()

@@ -19,7 +19,15 @@ import { limitHistogram } from './histogram-limits.ts'
 import { labelsIdentity } from './identity.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import { isCumulative, StartSynthesis } from './start-synthesis.ts'
-import { aheadMsMax, exemplarFits, type FamilyMetadata, type MetadataSize, type ScrapeCounts, type SeriesCache } from './series-cache.ts'
+import {
+  aheadMsMax,
+  countedBeyondLimit,
+  exemplarFits,
+  type FamilyMetadata,
+  type MetadataSize,
+  type ScrapeCounts,
+  type SeriesCache,
+} from './series-cache.ts'
 
 export type KeyedRules = Readonly<{
   honorTimestamps: boolean
@@ -93,6 +101,7 @@ export class KeyedScrape implements SeriesCache {
   #live = false
   #vanished: SeriesHandle[] = []
   #taken = 0
+  #objectsMax = Infinity
   /** Keys of series that failed scrapes have counted as new, so that the next scrape does not count them again. */
   #counted = new Set<string>()
 
@@ -104,7 +113,15 @@ export class KeyedScrape implements SeriesCache {
     this.#rules = rules
   }
 
-  *ingest(body: Uint8Array, format: ExpositionFormat, { batch, starts }: ScrapeBuffers, nowMs: number, counts: ScrapeCounts): Steps {
+  *ingest(
+    body: Uint8Array,
+    format: ExpositionFormat,
+    { batch, starts }: ScrapeBuffers,
+    nowMs: number,
+    counts: ScrapeCounts,
+    objectsMax = Infinity,
+  ): Steps {
+    this.#objectsMax = objectsMax
     this.#starts = this.#rules.zeroAtStart ? starts : null
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
     this.#round++
@@ -165,6 +182,15 @@ export class KeyedScrape implements SeriesCache {
     this.#vanished = []
   }
 
+  forgetRefused(): void {
+    for (const [key, { dropped, handle }] of this.#series) {
+      if (dropped || !this.#appender.isRefused(handle)) continue
+      this.#appender.release(handle)
+      this.#series.delete(key)
+      this.#described?.forget(key)
+    }
+  }
+
   release(): void {
     for (const series of this.#series.values()) if (!series.dropped) this.#appender.release(series.handle)
     this.#series.clear()
@@ -208,11 +234,13 @@ export class KeyedScrape implements SeriesCache {
       const key = described === null ? item.key : described.keyOf(item)
       let series = this.#series.get(key)
       if (series === undefined) {
+        if (counts.scraped > this.#objectsMax)
+          throw new PromhiveError('SCRAPE', `the response is too large for the memory limit: stopped after ${counts.scraped} series`)
         const labels = described === null ? this.#labels.of(item.labels) : described.of(item, key)
         const overLimit = sampleLimit > 0 && this.#taken >= sampleLimit
         if (labels !== null && overLimit) {
-          this.#taken++
           counts.kept++
+          if (++this.#taken > sampleLimit + countedBeyondLimit) break
           continue
         }
         series = {

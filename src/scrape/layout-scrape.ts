@@ -23,6 +23,7 @@ import { measureMetadata, metadataLines, readMetadata, typeOf } from './layout-m
 import type { SampleLabels } from './sample-labels.ts'
 import {
   aheadMsMax,
+  countedBeyondLimit,
   exemplarFits,
   noMetadata,
   type FamilyMetadata,
@@ -165,6 +166,13 @@ export class LayoutScrape implements SeriesCache {
     this.#layout.forEachSeries((handle, tracked) => {
       if (tracked) batch.pushStale(handle)
     })
+  }
+
+  forgetRefused(): void {
+    const appender = this.#appender
+    const before = this.#layout
+    this.#layout = before.without((handle) => appender.isRefused(handle))
+    before.forEachSeries((handle) => appender.isRefused(handle) && appender.release(handle))
   }
 
   release(): void {
@@ -411,7 +419,7 @@ export class LayoutScrape implements SeriesCache {
       this.#kept++
       if (this.#rules.sampleLimit > 0 && this.#taken >= this.#rules.sampleLimit) {
         // The scrape has failed already: the remaining lines are only counted, and open no series
-        this.#taken++
+        if (++this.#taken > this.#rules.sampleLimit + countedBeyondLimit) this.#checkSampleLimit()
         after.push(view, from, to, 0, flag.sample | trackedFlag)
         continue
       }

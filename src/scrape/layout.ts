@@ -9,6 +9,7 @@
 // entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
 // An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
 import { commonPrefix, copyRange, viewOf } from '../base/byte-ranges.ts'
+import { ByteWriter } from '../base/bytes.ts'
 import { firstCapacity } from '../base/grow-column.ts'
 import type { Steps } from '../base/steps.ts'
 import type { SeriesHandle } from '../model/appender.ts'
@@ -72,6 +73,37 @@ export class Layout {
       if ((this.flags[k]! & flag.text) !== 0) each(prefix.subarray(0, shared + to - from))
       from = to
     }
+  }
+
+  /** The layout without the lines of some series. */
+  without(isRemoved: (handle: SeriesHandle) => boolean): Layout {
+    const isKept = (k: number): boolean => (this.flags[k]! & flag.sample) === 0 || !isRemoved(this.handles[k]!)
+    const prefix = new Uint8Array(this.prefixBytesMax)
+    const suffixes = new ByteWriter(firstCapacity)
+    const kept = this.ends.map((_, k) => k).filter(isKept)
+    const shared = new Uint16Array(kept.length)
+    const ends = new Uint32Array(kept.length)
+    // An entry has as much in common with the last kept one as all entries between them have
+    let common = Infinity
+    for (let k = 0, n = 0, from = 0; n < kept.length; from = this.ends[k++]!) {
+      const own = this.shared[k]!
+      const to = this.ends[k]!
+      for (let i = from; i < to; i++) prefix[own + i - from] = this.suffixes[i]!
+      common = Math.min(common, own)
+      if (k !== kept[n]) continue
+      suffixes.part(prefix, common, own + to - from)
+      shared[n] = common
+      ends[n++] = suffixes.length
+      common = Infinity
+    }
+    return new Layout(kept.length, {
+      shared,
+      ends,
+      suffixes: suffixes.written().slice(),
+      handles: kept.map((k) => this.handles[k]!),
+      flags: Uint8Array.from(kept, (k) => this.flags[k]!),
+      prefixBytesMax: this.prefixBytesMax,
+    })
   }
 
   /** Memory in bytes. */

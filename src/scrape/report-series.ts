@@ -41,7 +41,7 @@ export class ReportSeries {
 
   #open(wanted: readonly string[], from: number, target: Target): void {
     for (let i = this.#handles.length - from; i < wanted.length; i++)
-      this.#handles.push(this.#appender.open(reportLabels(wanted[i]!, target.labels)))
+      this.#handles.push(this.#appender.open(reportLabels(wanted[i]!, target.labels), true))
   }
 
   /** Adds staleness markers for all report series, unless they have them already. */

@@ -11,12 +11,22 @@ export interface SeriesCache {
   /**
    * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape
    * must fail. Then, and also if the steps are not continued, the batch is empty and the cache unchanged. `counts` is filled in any case.
+   * @param objectsMax the number of series for which there is memory, if each takes an object.
    */
-  ingest(body: Uint8Array, format: ExpositionFormat, buffers: ScrapeBuffers, nowMs: number, counts: ScrapeCounts): Steps
+  ingest(
+    body: Uint8Array,
+    format: ExpositionFormat,
+    buffers: ScrapeBuffers,
+    nowMs: number,
+    counts: ScrapeCounts,
+    objectsMax?: number,
+  ): Steps
   /** Adds staleness markers for all series, once: after a failed or empty scrape, and at the end. */
   markStale(batch: BatchBuilder): void
   /** Releases the handles of series that ended in the last ingest. To be called after the batch was appended. */
   releaseVanished(): void
+  /** Releases the handles of series that a limit has refused, so that the next scrape takes them for new ones. */
+  forgetRefused(): void
   /** Releases all handles. */
   release(): void
   /** Made at each call, because it is rarely needed. */
@@ -43,6 +53,9 @@ export type ScrapeCounts = {
   /** Samples too far in the future. */
   outOfBounds: number
 }
+
+/** A scrape that exceeds its `sample_limit` counts this many more samples, to report a true number in most cases, and then stops. */
+export const countedBeyondLimit = 100_000
 
 /** How far in the future a sample may be. */
 export const aheadMsMax = 10 * 60_000

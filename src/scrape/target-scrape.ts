@@ -18,7 +18,7 @@ import type { BodyBuffer, BodyMemory } from '../ports/body-buffer.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { HttpResponse, HttpClient } from '../ports/http.ts'
 import { compileMetadataRelabel, compileRelabel, type MetadataRelabeling, type Relabeling } from '../relabel/relabel.ts'
-import { acceptHeader, formatOf, type ExpositionFormat } from '../../protocols/exposition/formats.ts'
+import { formatOf, type ExpositionFormat } from '../../protocols/exposition/formats.ts'
 import { appendSteps, sumResults } from './append-steps.ts'
 import type { BufferPool, ScrapeBuffers } from './buffers.ts'
 import { schemaOfFactor } from './histogram-limits.ts'
@@ -28,9 +28,12 @@ import { LayoutScrape } from './layout-scrape.ts'
 import type { ScrapeMetrics } from './metrics.ts'
 import type { ScrapeFeatures, ScrapeOptions } from './options.ts'
 import { ReportSeries } from './report-series.ts'
+import { requestHeaders } from './request-headers.ts'
 import { SampleLabels } from './sample-labels.ts'
+import { sampleLimitError, ScrapeMemory, type BodyWatch } from './scrape-memory.ts'
 import type { FamilyMetadata, MetadataSize, ScrapeCounts, SeriesCache } from './series-cache.ts'
 import { statusText } from './status-text.ts'
+import { TargetLimits } from './target-limits.ts'
 import type { Target } from './target.ts'
 
 /** Logs failed scrapes (`scrape_failure_log_file`). The adapter writes lines of JSON with the time. */
@@ -47,6 +50,8 @@ export type ScrapeSupplies = Readonly<{
   buffers: BufferPool
   /** Memory for responses. It is released when the response has been parsed. */
   bodies: BodyMemory
+  /** Default: no limit. */
+  memory?: ScrapeMemory
   userAgent: string
 }>
 
@@ -77,7 +82,14 @@ export function jobSupplies(options: ScrapeOptions, client: HttpClient, failureL
 }
 
 /** The result of a request: a response or an error. */
-type Fetched = Readonly<{ slotMs: number; startMs: number; response: HttpResponse | null; fetchError: string; bodyBytes: number }>
+type Fetched = Readonly<{
+  slotMs: number
+  startMs: number
+  response: HttpResponse | null
+  fetchError: string
+  bodyBytes: number
+  watch: BodyWatch
+}>
 
 type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
 
@@ -95,11 +107,13 @@ export class TargetScrape {
   /** Caches that were replaced. Their series end with the next scrape, unless that has them too. */
   #retiring: SeriesCache[] = []
   readonly #reports: ReportSeries
+  readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
   #format: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
   /** If not '', every scrape fails with this text: the job has more targets than its limit. */
   #forcedError = ''
   #released = false
+  #isEnding = false
   /** The rest of a scrape that takes more than one time slice, from its body to the append. */
   #slow: Steps<string> | null = null
 
@@ -122,6 +136,7 @@ export class TargetScrape {
     this.#job = job
     this.#target = target
     this.#reports = new ReportSeries(supplies.appender)
+    this.#limits = new TargetLimits(supplies.memory ?? new ScrapeMemory())
     this.#headers = requestHeaders(job.options, target, supplies)
     this.#cacheRules = this.#rulesText('layout')
     this.#cache = this.#newCache('layout')
@@ -171,7 +186,10 @@ export class TargetScrape {
     const startMs = clock.monotonicMs()
     const sampleMs = this.#sampleTime(slotMs)
     this.#observeInterval(startMs)
+    this.#forgetRefused()
     const into = bodies.buffer()
+    const { sampleLimit, metricRelabelRules } = this.#job.options
+    const watch = this.#limits.watch(into, metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb ? 0 : sampleLimit)
     let response: HttpResponse | null = null
     let error = this.#forcedError
     let bodyBytes = 0
@@ -180,11 +198,13 @@ export class TargetScrape {
         response = await this.#request(into, signal)
         bodyBytes = response.body.length
       } catch (thrown) {
+        error = watch.error || this.#fetchError(thrown)
         into.free()
+        watch.end()
         if (signal?.aborted === true || this.#released)
           return { ok: false, durationMs: clock.monotonicMs() - startMs, error: 'scrape was ended' }
-        error = this.#fetchError(thrown)
-        if (isCode(thrown, 'TOO_LARGE')) {
+        if (watch.error === sampleLimitError) metrics.exceededSampleLimit.inc()
+        else if (isCode(thrown, 'TOO_LARGE')) {
           bodyBytes = -1
           metrics.exceededBodySizeLimit.inc()
         }
@@ -201,13 +221,14 @@ export class TargetScrape {
     try {
       if (!this.#released) {
         noteWork('scrape', this.#target.url)
-        const steps = this.#store({ slotMs: sampleMs, startMs, response, fetchError: error, bodyBytes }, taken)
+        const steps = this.#store({ slotMs: sampleMs, startMs, response, fetchError: error, bodyBytes, watch }, taken)
         const result = takeSlice(steps, clock) ?? (await this.#storeSlowly(steps))
         if (result !== null) error = result.value
       }
     } finally {
       // Nothing refers to the body any more: what is kept of it has been copied.
       into.free()
+      watch.end()
       buffers.give(taken)
     }
     if (this.#released) return { ok: false, durationMs: clock.monotonicMs() - startMs, error: 'scrape was ended' }
@@ -216,6 +237,13 @@ export class TargetScrape {
     const durationMs = clock.monotonicMs() - startMs
     if (this.#job.options.extraScrapeMetrics) metrics.scrapeDuration.observe(durationMs / 1000)
     return { ok: error === '', durationMs, error }
+  }
+
+  /** Not while a batch is being filled or appended, because it has their handles. */
+  #forgetRefused(): void {
+    if (this.#slow !== null || this.#isEnding || !this.#limits.shouldForget(this.#supplies.clock.monotonicMs())) return
+    this.#cache.forgetRefused()
+    this.#limits.forget()
   }
 
   #sampleTime(slotMs: number): number {
@@ -249,6 +277,7 @@ export class TargetScrape {
     batch.begin(timeMs)
     for (const cache of [this.#cache, ...this.#retiring]) cache.markStale(batch)
     this.#reports.markStale(batch)
+    this.#isEnding = true
     try {
       const appends: Promise<AppendResult>[] = []
       if (batch.length > 0 || batch.histograms.length > 0)
@@ -257,6 +286,7 @@ export class TargetScrape {
     } catch (thrown) {
       this.#job.logger.warn({ target: this.#target.url, err: messageOf(thrown) }, 'Stale append failed')
     } finally {
+      this.#isEnding = false
       buffers.give(taken)
     }
   }
@@ -276,6 +306,7 @@ export class TargetScrape {
     for (const cache of [this.#cache, ...this.#retiring]) cache.release()
     this.#retiring = []
     this.#reports.release()
+    this.#limits.forget()
   }
 
   async #request(into: BodyBuffer, signal: Cancellation | undefined): Promise<HttpResponse> {
@@ -293,6 +324,7 @@ export class TargetScrape {
     })
     if (response.status !== 200)
       throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(response.status)}`, { status: response.status })
+    if (!into.accepts(response.body.length)) throw new PromhiveError('TOO_LARGE', 'the response is not accepted')
     return response
   }
 
@@ -313,19 +345,20 @@ export class TargetScrape {
   }
 
   /** Handles a response, up to the append. @returns why the scrape failed, or ''. */
-  *#store({ slotMs, startMs, response, fetchError, bodyBytes }: Fetched, buffers: ScrapeBuffers): Steps<string> {
+  *#store(fetched: Fetched, buffers: ScrapeBuffers): Steps<string> {
+    const { slotMs, startMs, bodyBytes, watch } = fetched
     const { batch } = buffers
     try {
-      const error = yield* this.#ingest(slotMs, response, fetchError, buffers)
+      const error = yield* this.#ingest(fetched, buffers)
       const durationMs = this.#supplies.clock.monotonicMs() - startMs
       this.health = error === '' ? 'up' : 'down'
-      this.lastError = error
+      this.lastError = error || this.#limits.refusal
       this.lastScrapeMs = slotMs
       this.lastDurationMs = durationMs
       const { extraScrapeMetrics, sampleLimit } = this.#job.options
       this.#reports.push(batch, this.#target, error === '', durationMs, this.#counts)
       if (extraScrapeMetrics) this.#reports.pushExtra(batch, this.#target, sampleLimit, bodyBytes)
-      yield* this.#append(buffers)
+      yield* this.#append(buffers, error === '' && watch.isWatched ? bodyBytes : 0)
       return error
     } finally {
       this.#cache.releaseVanished()
@@ -333,11 +366,13 @@ export class TargetScrape {
   }
 
   /** Fills the batch from the response. @returns why the scrape failed, or ''. */
-  *#ingest(slotMs: number, response: HttpResponse | null, fetchError: string, buffers: ScrapeBuffers): Steps<string> {
+  *#ingest({ slotMs, response, fetchError, watch }: Fetched, buffers: ScrapeBuffers): Steps<string> {
     const { clock, metrics } = this.#supplies
     const { batch, starts } = buffers
     const counts = this.#counts
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
+    if (watch.error !== '') counts.scraped = watch.lines
+    if (watch.error === sampleLimitError) counts.kept = watch.lines
     batch.begin(slotMs)
     starts.begin(slotMs)
     if (response === null || response.body.length === 0) {
@@ -348,12 +383,12 @@ export class TargetScrape {
       const format = this.#formatOf(response.headers['content-type'] ?? '')
       const kind = this.#cacheKindFor(format)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
-      yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts)
+      yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
       return fetchError
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const error = thrown.message
-      if (error === 'sample limit exceeded') metrics.exceededSampleLimit.inc()
+      if (error === sampleLimitError) metrics.exceededSampleLimit.inc()
       else if (error === 'histogram bucket limit exceeded') metrics.exceededBucketLimit.inc()
       this.#job.logger.debug({ target: this.#target.url, err: error }, 'Append failed')
       this.#cache.markStale(batch)
@@ -361,7 +396,7 @@ export class TargetScrape {
     }
   }
 
-  *#append({ batch, starts }: ScrapeBuffers): Steps {
+  *#append({ batch, starts }: ScrapeBuffers, watchedBytes: number): Steps {
     const { appender } = this.#supplies
     const { logger } = this.#job
     const quietly = (what: Promise<AppendResult>): void =>
@@ -379,7 +414,13 @@ export class TargetScrape {
     const isMoving = this.isMoving()
     const appended = appends.length === 1 ? appends[0]! : Promise.all(appends).then(sumResults)
     appended.then(
-      (result) => this.#count(isMoving ? { ...result, outOfOrder: 0, duplicate: 0 } : result, { duplicates, outOfBounds }),
+      (result) => {
+        this.#count(isMoving ? { ...result, outOfOrder: 0, duplicate: 0 } : result, { duplicates, outOfBounds })
+        if (this.#released) return
+        this.#limits.appended(result, watchedBytes, this.#supplies.clock.monotonicMs())
+        if (this.health === 'up') this.lastError = this.#limits.refusal
+        this.#forgetRefused()
+      },
       (thrown: unknown) => {
         this.#count(null, { duplicates, outOfBounds })
         logger.error({ target: this.#target.url, err: messageOf(thrown) }, 'Scrape commit failed')
@@ -521,16 +562,6 @@ export class TargetScrape {
 
 function readsStarts({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {
   return createdTimestampZeroIngestion || startTimes
-}
-
-function requestHeaders(options: ScrapeOptions, target: Target, { userAgent, features }: ScrapeSupplies): Readonly<Record<string, string>> {
-  const packed = features.zstd ? 'zstd,gzip' : 'gzip'
-  return {
-    accept: acceptHeader(options.scrapeProtocols, options.metricNameEscapingScheme),
-    'accept-encoding': options.enableCompression ? packed : 'identity',
-    'user-agent': userAgent,
-    'x-prometheus-scrape-timeout-seconds': String(target.timeoutMs / 1000),
-  }
 }
 
 function isCode(thrown: unknown, code: string): boolean {

@@ -49,6 +49,8 @@ class CountingAppender implements Appender {
       outOfBounds: 0,
       tooOld: 0,
       histogramsRefused: 0,
+      overLimit: 0,
+      firstOverLimit: null,
       exemplarsOutOfOrder: 0,
       pending: false,
       firstError: '',

@@ -13,6 +13,8 @@ export const appended: AppendResult = {
   outOfBounds: 0,
   tooOld: 0,
   histogramsRefused: 0,
+  overLimit: 0,
+  firstOverLimit: null,
   exemplarsOutOfOrder: 0,
   pending: false,
   firstError: '',

@@ -168,6 +168,8 @@ const nothingRefused: AppendResult = {
   outOfBounds: 0,
   tooOld: 0,
   histogramsRefused: 0,
+  overLimit: 0,
+  firstOverLimit: null,
   exemplarsOutOfOrder: 0,
   pending: false,
   firstError: '',

@@ -43,6 +43,8 @@ export class RecordingAppender implements Appender {
       outOfBounds: 0,
       tooOld: 0,
       histogramsRefused: 0,
+      overLimit: 0,
+      firstOverLimit: null,
       exemplarsOutOfOrder: 0,
       pending: false,
       firstError: this.refusal,

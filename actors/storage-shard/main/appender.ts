@@ -13,55 +13,20 @@ import type { AppendResult, Appender, HistogramSample, SampleBatch, SeriesHandle
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 import type { Matcher } from '../../../src/model/matcher.ts'
-import { untilMark, type Clock } from '../../../src/ports/clock.ts'
-import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
+import { untilMark } from '../../../src/ports/clock.ts'
+import type { AppendOutcome } from '../../../cluster/ports.ts'
+import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
 import { failIfTooOld, giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
-import { readRefusals, unannounced } from '../shared/refusals.ts'
+import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
+import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 import { counted } from '../shared/counts.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { decodeWriteBatch, markClockCheck, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { decodeWriteBatch, markClockCheck, WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 
-/** A log, or a wrapper that spools records while the log is down. `spooled`: the record is durable, and is appended to the log later. */
-export interface RecordLog {
-  append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'spooled' }>>
-}
-
-export type AppenderOptions = Readonly<{
-  log: RecordLog
-  clock: Clock
-  /** A power of two. */
-  shards: number
-  publisher: number
-  /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
-  lingerMs: number
-  /** How long an append waits for the shard's ack once its record is durable. */
-  appliedWaitMs: number
-  /** Appends are rejected while records that are not yet applied take more bytes than this. */
-  outstandingBytesMax: number
-  /** The size of the largest record that the log accepts. Default: no limit. */
-  recordBytesMax?: number
-  /**
-   * The sequence of the oldest record that this node may have to send to a shard again.
-   * Set only in a hive, where a lost log may be replaced by one that lacks series announcements.
-   */
-  resendsFrom?: (shard: number) => number
-  /** Requests that all open series of a shard are announced again before its next record. */
-  announceAgain?: (shard: number) => void
-  /** Why writes other than scrapes are currently rejected; null if they are accepted. */
-  refusal?: () => string | null
-  /**
-   * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica acks it. Default:
-   * no limit.
-   */
-  safeAgeMs?: number
-  /** How long a durable record counts as outstanding if no replica acks it. Default: forever. */
-  forgetMs?: number
-  /** Whether the start times of samples are stored. Default: false. */
-  storesStartTimes?: boolean
-}>
+export type { RecordLog }
 
 /** The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many small ones. */
 const spooledPauseMs = 250
@@ -72,6 +37,7 @@ const runMax = 4096
 const forcedCheckEveryMs = 30_000
 
 export class LogAppender implements Appender {
+  readonly limits: WriterLimits
   readonly #options: AppenderOptions
   readonly #outboxes: readonly ShardOutbox[]
   readonly #shardBits: number
@@ -105,31 +71,39 @@ export class LogAppender implements Appender {
     this.#options = options
     this.#sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
     this.#shardBits = 31 - Math.clz32(options.shards)
+    this.limits = new WriterLimits(options.clock, this.#shardBits)
     this.#outboxes = Array.from({ length: options.shards }, (_, shard) =>
       newOutbox(shard, options.resendsFrom !== undefined, options.recordBytesMax),
     )
   }
 
-  open(labels: Labels): SeriesHandle {
+  /** Series are exempt from limits, unless they are opened through `lingering` or `receiving`. */
+  open(labels: Labels, isExempt = true): SeriesHandle {
     this.#labels.length = 0
     encodeLabels(labels, this.#labels)
-    return this.#open(this.#labels)
+    return this.#open(this.#labels, isExempt)
   }
 
-  openBytes(labels: Uint8Array): SeriesHandle {
+  openBytes(labels: Uint8Array, isExempt = true): SeriesHandle {
     this.#labels.length = 0
     this.#labels.raw(labels)
-    return this.#open(this.#labels)
+    return this.#open(this.#labels, isExempt)
   }
 
-  #open(labels: ByteWriter): SeriesHandle {
+  isRefused(handle: SeriesHandle): boolean {
+    return this.limits.isRefused(handle)
+  }
+
+  #open(labels: ByteWriter, isExempt: boolean): SeriesHandle {
     const outbox = this.#outboxes[placementHash(labels) & (this.#options.shards - 1)]!
     const ref = takeRef(outbox, this.#options.clock)
     // every series gets a later time than the one before, even while the clock stands still or is set back
     this.#createdUs = Math.max(this.#createdUs + 1, this.#options.clock.nowMs() * 1000)
+    const handle = this.limits.handleOf(outbox.shard, ref)
+    this.limits.opened(handle, outbox.sequence + 1, isExempt)
     outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
     if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
-    return ((ref << this.#shardBits) | outbox.shard) >>> 0
+    return handle
   }
 
   release(handle: SeriesHandle): void {
@@ -146,10 +120,21 @@ export class LogAppender implements Appender {
   /** Returns the appender for scrapes. Their batches wait briefly for each other, so that they share one sync of the log. */
   lingering(): Appender {
     return {
-      open: (labels) => this.open(labels),
-      openBytes: (labels) => this.openBytes(labels),
-      release: (handle) => this.release(handle),
+      ...this.receiving(),
+      open: (labels, isExempt) => this.open(labels, isExempt ?? isOwnMetric(labels)),
+      openBytes: (labels) => this.openBytes(labels, isOwnMetricBytes(labels)),
       append: (batch) => this.#append(batch, true),
+    }
+  }
+
+  /** Returns the appender for remote write and OTLP. */
+  receiving(): Appender {
+    return {
+      open: (labels, isExempt = false) => this.open(labels, isExempt),
+      openBytes: (labels) => this.openBytes(labels, false),
+      isRefused: (handle) => this.isRefused(handle),
+      release: (handle) => this.release(handle),
+      append: (batch) => this.#append(batch, false, this.#options.receivedBytesMax),
     }
   }
 
@@ -197,10 +182,10 @@ export class LogAppender implements Appender {
     for (const { shard } of this.#outboxes) this.replaced(shard, Infinity)
   }
 
-  #append(batch: SampleBatch, linger: boolean): Promise<AppendResult> {
+  #append(batch: SampleBatch, linger: boolean, bytesMax = this.#options.outstandingBytesMax): Promise<AppendResult> {
     if (this.#fenced !== null) return Promise.reject(this.#fenced)
-    const { outstandingBytesMax, refusal } = this.#options
-    const isFull = this.#outstandingBytes > outstandingBytesMax
+    const { refusal } = this.#options
+    const isFull = this.#outstandingBytes > bytesMax
     const why = isFull ? `${this.#outstandingBytes} bytes are waiting for the log` : linger ? null : (refusal?.() ?? null)
     if (why !== null) {
       this.appendsRefused++
@@ -209,7 +194,7 @@ export class LogAppender implements Appender {
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject, linger)
       pending.lateMs = batch.lateMs ?? 0
-      this.#split(batch, pending)
+      this.#split(this.limits.withoutRefused(batch, pending), pending)
       pending.sealed = true
       pending.settle()
       this.#schedule(linger)
@@ -312,7 +297,7 @@ export class LogAppender implements Appender {
     const released = outbox.released.splice(0, outbox.builder.releaseCount)
     if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
     const nowMs = this.#options.clock.nowMs()
-    const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs))
+    const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs), this.limitsOf(outbox.shard))
     // after a restart, or after the clock was set back, the shard may hold samples from the future
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
@@ -331,7 +316,7 @@ export class LogAppender implements Appender {
     const sealPart = (): void => {
       const sequence = ++outbox.sequence
       outbox.open?.note({ sequence, announced: part.announced(), released: [] })
-      const bytes = part.encode(this.#options.clock.nowMs())
+      const bytes = part.encode(this.#options.clock.nowMs(), 0, this.limitsOf(outbox.shard))
       outbox.queue.push({ bytes, sequence, parts: [], floats: 0, released: [] })
       this.#outstandingBytes += bytes.length
     }
@@ -340,6 +325,10 @@ export class LogAppender implements Appender {
       if (part.byteLength > this.#sealBytes) sealPart()
     })
     if (!part.empty) sealPart()
+  }
+
+  limitsOf(shard: number): LimitsOf {
+    return (announcements) => this.limits.forRecord(shard, announcements)
   }
 
   #remember({ shard, sequence, builder, queue, sending }: ShardOutbox, open: OpenSeries, released: readonly number[]): void {
@@ -400,6 +389,7 @@ export class LogAppender implements Appender {
    */
   async #send(outbox: ShardOutbox): Promise<void> {
     outbox.sending = true
+    const isRefused = (ref: number): boolean => this.isRefused(this.limits.handleOf(outbox.shard, ref))
     for (;;) {
       if (outbox.queue.length === 0) {
         const { isDue, builder } = outbox
@@ -423,11 +413,11 @@ export class LogAppender implements Appender {
       if (result.kind === 'ok') {
         this.recordsAppended++
         this.bytesAppended += size
-        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs())
+        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
         this.#durable(outbox, result.offset, record, size)
       } else if (result.kind === 'spooled') {
         this.#outstandingBytes -= size
-        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs())
+        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
         leave(record.parts)
         if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
       } else {
@@ -444,12 +434,13 @@ export class LogAppender implements Appender {
     outbox.durable = offset
     // early acks with lower offsets belong to spooled records, for which no append waits
     for (const earlier of outbox.earlyAcks.keys()) if (earlier < offset) outbox.earlyAcks.delete(earlier)
-    const waiter: RecordWaiter = { parts: record.parts, floats: record.floats, size, sinceMs: this.#options.clock.monotonicMs() }
+    const { parts, sequence, floats } = record
+    const waiter: RecordWaiter = { parts, sequence, floats, size, sinceMs: this.#options.clock.monotonicMs() }
     const early = outbox.earlyAcks.get(offset)
     if (early !== undefined) {
       outbox.earlyAcks.delete(offset)
       if (offset <= outbox.partialUntil) this.#failIfTooOld(waiter)
-      this.#finish(waiter, early)
+      this.#finish(outbox, waiter, early)
       return
     }
     outbox.waiting.set(offset, waiter)
@@ -483,7 +474,7 @@ export class LogAppender implements Appender {
       if (earlier >= offset) break
       outbox.waiting.delete(earlier)
       this.#failIfTooOld(one)
-      this.#finish(one, null)
+      this.#finish(outbox, one, null)
     }
     const waiter = outbox.waiting.get(offset)
     if (waiter === undefined) {
@@ -492,7 +483,7 @@ export class LogAppender implements Appender {
     }
     outbox.waiting.delete(offset)
     if (isPartial) this.#failIfTooOld(waiter)
-    this.#finish(waiter, refusals)
+    this.#finish(outbox, waiter, refusals)
   }
 
   /** A replica that started in the middle of the log may not know some refs. All open series are then announced again. */
@@ -515,7 +506,7 @@ export class LogAppender implements Appender {
     outbox.checkClockBeforeMs = Infinity
   }
 
-  #finish(waiter: RecordWaiter, refusals: Uint32Array | null): void {
+  #finish({ shard }: ShardOutbox, waiter: RecordWaiter, refusals: Uint32Array | null): void {
     this.#outstandingBytes -= waiter.size
     if (refusals !== null) {
       readRefusals(refusals, (index, reason, why) => {
@@ -523,7 +514,8 @@ export class LogAppender implements Appender {
         const part = waiter.parts.find((p) =>
           histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
         )
-        if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
+        if (reason === overLimit) this.limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
+        else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
         else if (part !== undefined)
           part.owner.failure ??= new PromhiveError(
             'UNAVAILABLE',

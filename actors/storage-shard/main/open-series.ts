@@ -1,7 +1,7 @@
 // Tracks the series that this node has announced to one shard, so that they can be announced again if a new log replaces a lost one.
 // Announcements stay packed as they were sent, at about 40 bytes per series.
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 
 /** The series that one record announces and releases. */
 export type OpenSeriesEntry = Readonly<{ sequence: number; announced: Uint8Array; released: readonly number[] }>
@@ -45,14 +45,14 @@ export class OpenSeries {
   }
 
   /** Builds records of about `bytesMax` at most that announce all series that were open before the record `sequence`. */
-  recordsBefore(sequence: number, bytesMax: number, nowMs: number): Uint8Array[] {
+  recordsBefore(sequence: number, bytesMax: number, nowMs: number, limitsOf?: LimitsOf): Uint8Array[] {
     const records: Uint8Array[] = []
     const builder = new WriteBatchBuilder()
     for (const [ref, { labels, createdUs }] of this.#openBefore(sequence)) {
       builder.announce(ref, labels, createdUs)
-      if (builder.byteLength > bytesMax) records.push(builder.encode(nowMs))
+      if (builder.byteLength > bytesMax) records.push(builder.encode(nowMs, 0, limitsOf))
     }
-    if (!builder.empty) records.push(builder.encode(nowMs))
+    if (!builder.empty) records.push(builder.encode(nowMs, 0, limitsOf))
     return records
   }
 

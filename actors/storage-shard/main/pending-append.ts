@@ -1,6 +1,7 @@
 // Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in each. The promise
 // settles when all parts are handed out (`sealed`) and none is outstanding.
-import type { AppendResult } from '../../../src/model/appender.ts'
+import type { AppendResult, SeriesHandle } from '../../../src/model/appender.ts'
+import type { LimitCause } from '../../../src/model/series-limits.ts'
 import { outcome } from '../../../src/tsdb/head/head.ts'
 import { refusalText } from './refusal-text.ts'
 import type { Refusal } from '../shared/refusals.ts'
@@ -14,6 +15,8 @@ export class PendingAppend {
   duplicate = 0
   outOfBounds = 0
   tooOld = 0
+  overLimit = 0
+  firstOverLimit: AppendResult['firstOverLimit'] = null
   histogramsRefused = 0
   exemplarsOutOfOrder = 0
   pending = false
@@ -46,6 +49,12 @@ export class PendingAppend {
     else if (reason === outcome.outOfBounds) this.outOfBounds++
     else this.tooOld++
     if (this.firstError === '') this.firstError = refusalText(why())
+  }
+  /** Counts a sample of a series that a limit has refused. It must not be counted in `appended`. */
+  limit(handle: SeriesHandle, cause: LimitCause, isHistogram: boolean): void {
+    this.overLimit++
+    if (isHistogram) this.histogramsRefused++
+    this.firstOverLimit ??= { handle, cause }
   }
   settle(): void {
     if (!this.sealed || this.parts > 0) return

@@ -10,7 +10,13 @@ import type { PendingAppend } from './pending-append.ts'
 /** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
 export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
 /** A durable record that awaits its ack. `parts` is empty once its callers have stopped waiting. */
-export type RecordWaiter = { parts: readonly Part[]; readonly floats: number; readonly size: number; readonly sinceMs: number }
+export type RecordWaiter = {
+  parts: readonly Part[]
+  readonly sequence: number
+  readonly floats: number
+  readonly size: number
+  readonly sinceMs: number
+}
 export type Sealed = Readonly<{ bytes: Uint8Array; sequence: number; parts: readonly Part[]; floats: number; released: readonly number[] }>
 
 export interface ShardOutbox {
@@ -32,7 +38,7 @@ export interface ShardOutbox {
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
   /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
-  readonly quarantinedRefs: Readonly<{ sinceMs: number; refs: readonly number[] }>[]
+  readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
   /** Durable records that are not applied yet, by offset, in order. */
   readonly waiting: Map<number, RecordWaiter>
   /** Offset of the newest record that the log has confirmed. */
@@ -91,6 +97,8 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
  * to the old series. So a ref is not reused while records of a writer that has since exited can still arrive.
  */
 const restMs = 900_000
+/** After this time, the acks have said whether a released ref was refused. It then stands for no series, and needs no rest. */
+const siftAfterMs = 5_000
 
 /** A ref for a new series. */
 export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>): number {
@@ -102,9 +110,20 @@ export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>):
 }
 
 /** Makes refs reusable, in a hive after a delay. Call it once the record that releases them is durable. */
-export function giveBackRefs({ open, freeRefs, quarantinedRefs }: ShardOutbox, refs: readonly number[], nowMs: number): void {
-  if (open === null) appendAll(freeRefs, refs)
-  else if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs })
+export function giveBackRefs(
+  { open, freeRefs, quarantinedRefs }: ShardOutbox,
+  refs: readonly number[],
+  nowMs: number,
+  isRefused: (ref: number) => boolean,
+): void {
+  if (open === null) return appendAll(freeRefs, refs)
+  if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs, isSifted: false })
+  for (const resting of quarantinedRefs.slice(quarantinedRefs.findLastIndex(({ isSifted }) => isSifted) + 1)) {
+    if (nowMs - resting.sinceMs < siftAfterMs) break
+    appendAll(freeRefs, resting.refs.filter(isRefused))
+    resting.refs = resting.refs.filter((ref) => !isRefused(ref))
+    resting.isSifted = true
+  }
 }
 
 /** Resolves appends whose samples are durable, without waiting until they are applied. */

@@ -48,6 +48,8 @@ export type WorkersOptions = Readonly<{
   onTrimmed: (durationMs: number, failed: boolean) => void
   /** Called for every applied record. */
   onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number) => void
+  /** Called with `headBytes` when it may have changed. */
+  onHeadBytes?: (bytes: number) => void
   /** Set only in a hive. There, a gap in a log need not mean lost data, because other nodes have replicas. */
   others?: OtherReplicas
 }>
@@ -102,6 +104,7 @@ interface Running {
   startedMs: number
   /** The number of consecutive crashes, for the back-off. */
   failures: number
+  headBytes: number
 }
 
 export class StorageWorkers {
@@ -141,6 +144,7 @@ export class StorageWorkers {
         worker: null,
         startedMs: 0,
         failures: 0,
+        headBytes: 0,
       }
       return running
     })
@@ -148,6 +152,11 @@ export class StorageWorkers {
 
   get count(): number {
     return this.#running.length
+  }
+
+  /** An estimate of the memory that the series of all heads take. */
+  get headBytes(): number {
+    return this.#running.reduce((sum, { headBytes }) => sum + headBytes, 0)
   }
 
   /** A version number of a worker's labels. Cached responses about labels are valid while it stays the same. */
@@ -409,6 +418,10 @@ export class StorageWorkers {
   }
 
   #heard(running: Running, message: FromWorker): void {
+    if ('headBytes' in message) {
+      running.headBytes = message.headBytes
+      this.#options.onHeadBytes?.(this.headBytes)
+    }
     switch (message.kind) {
       case 'opened': {
         const held = running.shards.get(message.shard)

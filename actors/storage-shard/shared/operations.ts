@@ -5,6 +5,7 @@ import type { Histogram } from '../../../src/model/histogram.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
 import type { Matcher } from '../../../src/model/matcher.ts'
+import type { SeriesLimits } from '../../../src/model/series-limits.ts'
 import type { PackedLabels } from '../../../src/model/packed-labels.ts'
 import type { CopiedFile, MapsIn } from '../../../protocols/bus/peer-message.ts'
 import type { PackedLeafResult } from '../../../src/promql/engine.ts'
@@ -67,6 +68,15 @@ export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: re
 /** `lastMs` has a wall time for each metric, or 0. Reads before `sinceMs` may be unknown. */
 export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly number[] }>
 
+/** `series` and `bytes` are those of the head. `active` counts for the total limit, if there is one, and `groups` for those of labels. */
+export type LimitUsage = Readonly<{
+  shards: number
+  series: number
+  bytes: number
+  active: number
+  groups: readonly Readonly<{ by: string; value: string; used: number; limit: number }>[]
+}>
+
 export type RecordId = Readonly<{ publisher: number; sequence: number }>
 export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 
@@ -115,6 +125,7 @@ export const operations = {
   scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),
   /** When the metrics with these names were last read. */
   queriedMetrics: operation<readonly string[], QueriedResponse>('queriedMetrics'),
+  limitUsage: operation<SeriesLimits, LimitUsage>('limitUsage'),
   /** For each replica that has skipped records of the log: the time in ms before which samples may be missing. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
   /** meta.json of every block. */
@@ -138,6 +149,13 @@ export const operations = {
   since: operation<Readonly<{ shard: number; offset: number }>, Readonly<{ fromMs: number; toMs: number }>>('since'),
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
   save: operation<Readonly<{ shard: number }>, boolean>('save'),
+  /**
+   * If the worker's only shard takes more than `bytesMax`, writes its ended series to blocks; if that is not enough and `isAlone` is set,
+   * all of them. Returns their number, and the memory of the rest. With `isAlone`, all publishers must have ended.
+   */
+  shrinkHead: operation<Readonly<{ shard: number; bytesMax: number; isAlone: boolean }>, Readonly<{ series: number; bytes: number }>>(
+    'shrinkHead',
+  ),
   /** Periodic upkeep: reloads blocks, retries tombstones and starts compaction. Returns what retention and uploads need to know. */
   maintain: operation<null, MaintainResponse>('maintain'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */

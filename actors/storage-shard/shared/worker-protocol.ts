@@ -110,14 +110,14 @@ export type ToWorker =
 export type FromWorker =
   /**
    * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of that log, and
-   * `publisher` the newest epoch in the snapshot.
+   * `publisher` the newest epoch in the snapshot. `headBytes` estimates the memory of all series of the worker.
    */
-  | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; publisher: number }>
+  | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; publisher: number; headBytes: number }>
   | Readonly<{ kind: 'abandoned'; shard: number }>
   /**
    * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.
    */
-  | Readonly<{ kind: 'applied'; offsets: Float64Array; refusals: ReadonlyMap<number, Uint32Array> | null }>
+  | Readonly<{ kind: 'applied'; offsets: Float64Array; refusals: ReadonlyMap<number, Uint32Array> | null; headBytes?: number }>
   /** A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more. */
   | Readonly<{ kind: 'snapshot'; shard: number; applied: number; trimBefore: number }>
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>

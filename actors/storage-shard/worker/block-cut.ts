@@ -112,12 +112,14 @@ export class BlockCut {
 
   /**
    * Writes the series in the shard's `retiring` to blocks, one per window. Then drops them from the head, except for those that were
-   * announced again meanwhile. `offset` is that of the record that requested this.
+   * announced again meanwhile. `offset` is that of the record that requested this. With `kind` it determines the names of the blocks,
+   * so both together must always stand for the same series.
    */
   *staleSeries(
     shard: Shard,
     offset: number,
     { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1],
+    kind = 'stale series',
   ): Steps {
     const retiring = shard.retiring!
     for (;;) {
@@ -133,7 +135,7 @@ export class BlockCut {
       for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest && whole; start += chunkRangeMs) {
         yield
         const end = start + chunkRangeMs
-        const ulid = blockUlid(shard.id, start, end, 'stale series', offset)
+        const ulid = blockUlid(shard.id, start, end, kind, offset)
         if (present(ulid)) continue
         const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.staleSeries] }
         whole = yield* this.#write([shard], target, mine, (series) =>

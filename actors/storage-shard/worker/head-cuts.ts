@@ -2,10 +2,11 @@
 // heads. This file starts, retries and cancels the jobs; block-cut.ts does the writing.
 import type { Logger } from '../../../src/base/logger.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
-import type { Steps } from '../../../src/base/steps.ts'
+import { finishSteps, type Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import { linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import { BlockCut } from './block-cut.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
@@ -55,6 +56,10 @@ export class HeadCuts {
   abandon(shard: number): void {
     for (const job of ['cut', 'stale cut']) this.#deps.jobs.cancel(`${job} ${shard}`)
     this.#afterMs.delete(shard)
+  }
+
+  isCutting({ id }: Shard): boolean {
+    return this.#deps.jobs.has(`cut ${id}`) || this.#deps.jobs.has(`stale cut ${id}`)
   }
 
   /** Whether the oldest window of the shard can be cut now. */
@@ -111,6 +116,26 @@ export class HeadCuts {
       this.#deps.metrics.staleFailures++
       this.#deps.log.error({ shard: shard.id, series: count, err: messageOf(thrown) }, 'cannot cut stale series: they stay in the head')
     }
+  }
+
+  /** See the operation `shrinkHead`. It is synchronous, because the worker has nothing else to do. */
+  shrink(shard: Shard, bytesMax: number, isAlone: boolean): Readonly<{ series: number; bytes: number }> {
+    const { head } = shard
+    this.#deps.jobs.finish(`cut ${shard.id}`)
+    const { live } = head
+    if (headBytes(head) > bytesMax) {
+      if (isAlone) shard.forgetRefs()
+      const ended = shard.endedSeries()
+      const takesAll = isAlone && headBytes(head) * (1 - ended.length / live) > bytesMax
+      shard.retiring = new Set(takesAll ? shard.members().filter((series) => !head.outOfOrder.has(series)) : ended)
+      try {
+        finishSteps(this.#cut.staleSeries(shard, shard.applied, this.#target(shard), takesAll ? 'all series' : 'ended series'))
+      } finally {
+        shard.retiring = null
+        shard.limiter.samplesRemoved(0)
+      }
+    }
+    return { series: live - head.live, bytes: headBytes(head) }
   }
 
   #target(shard: Shard): Parameters<BlockCut['oldestWindow']>[1] {

@@ -2,6 +2,7 @@
 // applied only between requests. A generator pauses while records are applied, so it must read the head through a view.
 import { HintedRecords } from './hinted-records.ts'
 import { smallest } from '../../../src/base/extremes.ts'
+import { limitUsage } from './limit-usage.ts'
 import type { Handlers, RequestContext, WorkerState } from './state.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../../src/model/labels.ts'
 import { packLabels } from '../../../src/model/packed-labels.ts'
@@ -254,6 +255,8 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     cardinality: count,
     scopedCardinality: count,
     queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
+    limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
+    shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
     lacking: (_, context) => ({
       body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
         ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),

@@ -7,9 +7,7 @@ import { messageOf } from '../../../src/base/errors.ts'
 import type { Steps } from '../../../src/base/steps.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
-import { compileMatchers } from '../../../src/model/matching.ts'
 import { taggedReplica, untagged } from '../../../src/model/replica-tag.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { chunkTimeMax } from '../../../src/tsdb/chunks/xor-append.ts'
@@ -18,19 +16,20 @@ import { growTo } from '../../../src/base/grow-column.ts'
 import { nextCapacity } from '../../../src/tsdb/head/columns.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import { outcome, type Head } from '../../../src/tsdb/head/head.ts'
-import { readInOrder } from '../../../src/tsdb/head/read.ts'
+import { deleteSamples } from '../../../src/tsdb/head/delete.ts'
+import { SeriesLimiter } from '../../../src/tsdb/head/series-limiter.ts'
 import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
-import { selectSeries } from '../../../src/tsdb/head/select.ts'
 import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
 import { BatchColumns, decodeWriteBatch, isClockCheck, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
+import { boundsOf, setBackMsMax, type Bounds } from './record-bounds.ts'
 import { fillsGap } from './replica-gaps.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
-import { refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, superseded, unannounced } from '../shared/refusals.ts'
+import { OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, superseded, unannounced } from '../shared/refusals.ts'
 
 /** Staleness marker of a histogram series. */
 const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
@@ -41,23 +40,9 @@ type LateSample = Readonly<{
   given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
 }>
 
-/**
- * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus tsdb/head_append.go
- * (headAppender).
- */
-type Bounds = Readonly<{
-  /** Samples older than this are late. */
-  minValidMs: number
-  /** Late samples older than this are rejected. Infinity rejects all of them. */
-  oldestMs: number
-  /** The time at which the record was written, if the shard has later samples because the clock was set back; else Infinity. */
-  setBackToMs: number
-}>
-/** The shard may be this far ahead of a record's time through clock skew alone. Any more means that a clock was set back. */
-const clocksApartMsMax = 10_000
-/** If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds (see `#checkClock`). */
-const setBackMsMax = 86_400_000
 type Applying = Readonly<{
+  publisherId: number
+  overLimit: OverLimitList
   publisher: Publisher
   batch: WriteBatch
   bounds: Bounds
@@ -77,6 +62,7 @@ const retiredPerStep = 16_384
 export class Shard {
   readonly id: number
   readonly head: Head
+  readonly limiter: SeriesLimiter
   readonly publishers = new Map<number, Publisher>()
   /** Offset of the last record applied. */
   applied = 0
@@ -128,6 +114,7 @@ export class Shard {
   constructor(id: number, head: Head, exemplars: ExemplarRing, log: Logger) {
     this.id = id
     this.head = head
+    this.limiter = new SeriesLimiter(head, id)
     this.#exemplars = exemplars
     this.#log = log
   }
@@ -147,7 +134,7 @@ export class Shard {
     let batch: WriteBatch
     try {
       batch = decodeWriteBatch(bytes, columns)
-      if (batch.announcements.bytes.length > 0) this.#announce(publisher, batch)
+      if (batch.announcements.bytes.length > 0) this.#announce(publisherId, publisher, batch)
     } catch (thrown) {
       // the log's checksum was right, so this is a bug or a foreign writer. Every replica skips the record in the same way
       this.undecodable++
@@ -158,15 +145,10 @@ export class Shard {
     this.#oldestMs = Infinity
     if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
-    // the bounds are fixed per record, so that when a sender catches up, its newest samples of one series do not make those of the next
-    // series too old
-    const aheadMs = this.maxTime - batch.appendedMs
-    const bounds: Bounds = {
-      minValidMs: this.minValidMs,
-      oldestMs: batch.outOfOrderWindowMs > 0 ? this.maxTime - batch.outOfOrderWindowMs : Infinity,
-      setBackToMs: aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? batch.appendedMs : Infinity,
-    }
-    const applying: Applying = { publisher, batch, bounds, verdicts: judgeRecord(batch, publisher, this.head.replicas), counts, refusals }
+    const bounds = boundsOf(batch, this)
+    const verdicts = judgeRecord(batch, publisher, this.head.replicas)
+    const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
+    const applying: Applying = { publisherId, overLimit, publisher, batch, bounds, verdicts, counts, refusals }
     const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => batch.histograms[index]!.ref)
     this.#floats(applying, order)
     order?.rest((index) => this.#histogram(applying, index))
@@ -182,6 +164,8 @@ export class Shard {
       this.onDeletions?.(offset, batch.deletions)
     }
     for (const ref of batch.released) this.#release(publisher, ref)
+    this.limiter.advance(this.maxTime)
+    if (batch.cutStaleSeries) this.limiter.cutStaleSeries(this.maxTime)
     if (batch.cutStaleSeries) this.onCutStaleSeries?.(offset)
     if (this.#oldestMs < Infinity) this.#arrivals.note(offset, this.#oldestMs)
     for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
@@ -211,6 +195,8 @@ export class Shard {
     this.#exemplars.forget(new Set(members))
     this.minTime = Infinity
     this.maxTime = this.cutUntil = -Infinity
+    this.limiter.cutStaleSeries(-Infinity)
+    this.limiter.advance(-Infinity)
     this.rewoundAt = offset
     this.collections++
     this.#log.warn(
@@ -228,9 +214,12 @@ export class Shard {
     this.#hasSkipped = true
     this.#hasWarnedOfLack = false
     this.lacksUntilMs = Infinity
-    if (until - this.#lastRecord < 2) return
-    for (const publisher of this.publishers.values()) {
-      for (const entry of publisher.refs) if (entry > 0) this.head.holders[entry - 1]!--
+    if (until - this.#lastRecord >= 2) this.forgetRefs()
+  }
+
+  forgetRefs(): void {
+    for (const [id, publisher] of this.publishers) {
+      this.limiter.releaseAll(id, publisher.refs)
       publisher.refs = new Uint32Array(1024)
     }
   }
@@ -267,6 +256,7 @@ export class Shard {
     this.cutUntil = state.cutUntil
     this.rewoundAt = state.rewoundAt ?? 0
     this.totals.set(state.totals)
+    this.limiter.restore(state.limiter, state.maxTime)
     for (const { id, ...publisher } of state.publishers) this.publishers.set(id, publisher)
     for (const { series, exemplar } of state.exemplars) this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs)
   }
@@ -275,6 +265,7 @@ export class Shard {
   state(): Readonly<{ head: Head; state: ShardState }> {
     const { id, applied, log, minTime, maxTime, cutUntil, head } = this
     const arrivals = this.#arrivals.state()
+    const limiter = this.limiter.state()
     const lacksUntilMs = this.lacksUntilMs === -Infinity ? {} : { lacksUntilMs: this.lacksUntilMs }
     const exemplars = [...this.#exemplars.entries()].filter(({ series }) => head.shards[series] === id)
     const publishers = Array.from(this.publishers, ([number, publisher]) => ({ id: number, ...publisher }))
@@ -287,6 +278,7 @@ export class Shard {
         arrivals,
         ...lacksUntilMs,
         ...(this.rewoundAt > 0 && { rewoundAt: this.rewoundAt }),
+        ...(limiter !== null && { limiter }),
         minTime,
         maxTime,
         cutUntil,
@@ -325,6 +317,12 @@ export class Shard {
   *dropUntil(endMs: number): Steps {
     this.cutUntil = Math.max(this.cutUntil, endMs)
     yield* this.head.dropChunks(this.id, endMs)
+    this.dropUnused()
+  }
+
+  /** Removes the series that have neither samples nor refs. */
+  dropUnused(): void {
+    this.limiter.unused = 0
     this.#forget(this.head.removeUnused(this.id))
   }
 
@@ -358,6 +356,8 @@ export class Shard {
 
   /** True once samples span one and a half windows, as in Prometheus: the oldest window can be cut. */
   get windowPassed(): boolean {
+    // A window that began before the first sample gets no more samples earlier than that
+    if (this.limiter.awaitsCut && this.minTime < this.limiter.usage.keptFromMs) return true
     return this.maxTime - this.minTime > this.head.options.chunkRangeMs * 1.5
   }
 
@@ -388,7 +388,7 @@ export class Shard {
       const series = (known[ref] ?? 0) - 1
       const time = times[i]!
       if (series < 0) {
-        this.#lack(applying, i++, time)
+        this.#lack(applying, i++, ref, time)
         continue
       }
       if (verdicts !== null && this.#isDuplicate(applying, i, series, time, isStaleAt(bits, i))) {
@@ -448,8 +448,9 @@ export class Shard {
     const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[index]!
     const { starts } = this.head
     const series = (publisher.refs[ref] ?? 0) - 1
-    if (series < 0) return this.#lack(applying, batch.length + index, time)
+    if (series < 0) return this.#lack(applying, batch.length + index, ref, time)
     if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
+    this.limiter.beforeHistogram(series)
     let result: number = this.head.appendHistogram(series, time, histogram, bounds.minValidMs)
     if (result === outcome.appended) {
       this.histogramsAppended++
@@ -482,8 +483,13 @@ export class Shard {
     return true
   }
 
-  /** Rejects a sample whose ref was announced in a record that this replica never received. The writer then announces its series again. */
-  #lack({ counts, refusals }: Applying, index: number, time: number): void {
+  /**
+   * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never received the record that
+   * announced it. The writer then announces its series again.
+   */
+  #lack({ publisherId, overLimit, counts, refusals }: Applying, index: number, ref: number, time: number): void {
+    const cause = this.limiter.refusalOf(publisherId, ref)
+    if (cause !== 0) return overLimit.add(index, ref, cause)
     counts[counted.unknownRef]!++
     refusals.push(index, unannounced)
     this.lacksUntilMs = Math.max(this.lacksUntilMs, time + 1)
@@ -534,7 +540,7 @@ export class Shard {
 
       // node 0 is a node outside a hive, before it founds one or after it has left one: no other publisher writes at the same time
       if (its !== node && its !== 0 && node !== 0) continue
-      for (const entry of publisher.refs) if (entry > 0) this.head.holders[entry - 1]!--
+      this.limiter.releaseAll(other, publisher.refs)
       this.publishers.delete(other)
     }
     const made: Publisher = { refs: new Uint32Array(1024), lastSequence: 0 }
@@ -542,19 +548,25 @@ export class Shard {
     return made
   }
 
-  #announce(publisher: Publisher, { announcements, appendedMs }: WriteBatch): void {
+  #announce(id: number, publisher: Publisher, { announcements, limits, appendedMs }: WriteBatch): void {
     const reader = new AnnouncementReader(announcements)
-    while (reader.next()) this.#announceSeries(publisher, reader, appendedMs)
+    this.limiter.begin(limits)
+    for (let i = 0; reader.next(); i++) {
+      const isExempt = limits === null || (((limits.exempt[i >> 3] ?? 0) >> (i & 7)) & 1) === 1
+      this.#announceSeries(id, publisher, reader, appendedMs, isExempt)
+    }
   }
 
-  #announceSeries(publisher: Publisher, { ref, labels, from, to, createdUs }: AnnouncementReader, appendedMs: number): void {
+  #announceSeries(id: number, publisher: Publisher, reader: AnnouncementReader, appendedMs: number, isExempt: boolean): void {
+    const { ref, labels, from, to, createdUs } = reader
     if (ref >= publisher.refs.length) publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
     if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
     const start = untagged(labels, from, to)
     setReplica(publisher, ref, start === from ? 0 : taggedReplica(labels, from))
+    if (!this.limiter.admits(id, ref, labels, start, to, isExempt)) return
     const series = this.head.series(labels, start, to, this.id, createdUs || appendedMs * 1000)
     publisher.refs[ref] = series + 1
-    this.head.holders[series]!++
+    this.limiter.hold(series, to - start)
     this.retiring?.delete(series)
   }
 
@@ -562,38 +574,10 @@ export class Shard {
     const entry = publisher.refs[ref] ?? 0
     if (entry === 0) return
     publisher.refs[ref] = 0
-    this.head.holders[entry - 1]!--
+    this.limiter.release(entry - 1)
   }
 
-  /** Removes the samples in the range by rewriting the others, so that queries need not filter. */
   deleteSamples(deletion: BatchDeletion): void {
-    const { head } = this
-    head.views.beforeRemoval()
-    const mine = new Uint8Array(this.id + 1)
-    mine[this.id] = 1
-    const kept = new SampleColumns()
-    for (const series of selectSeries(head, compileMatchers(deletion.matchers), mine).slice()) {
-      head.outOfOrder.delete(series, deletion.startMs, deletion.endMs)
-      kept.clear()
-      readInOrder(head, series, -Infinity, Infinity, kept)
-      let touched = false
-      for (let i = 0; i < kept.length && !touched; i++) touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
-      if (!touched) continue
-      const last = head.xor.times[series]!
-      head.clearSamples(series)
-      for (let i = 0; i < kept.length; i++) {
-        const time = kept.times[i]!
-        if (time >= deletion.startMs && time <= deletion.endMs) continue
-        const histogram = kept.histograms?.[i] ?? null
-        if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
-        else head.append(series, kept.times, kept.bits, i, true)
-      }
-      // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open chunk ends at an
-      // earlier one, so it is closed
-      if (head.xor.times[series] !== last) {
-        head.closeChunk(series)
-        head.xor.times[series] = last
-      }
-    }
+    this.limiter.samplesRemoved(deleteSamples(this.head, this.id, deletion))
   }
 }

@@ -5,6 +5,8 @@ import type { Logger } from '../../../src/base/logger.ts'
 import type { HistogramMetric } from '../../../src/base/metrics.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
+import type { Head } from '../../../src/tsdb/head/head.ts'
+import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import type { ActorRuntime } from '../../runtime/runtime.ts'
 import type { ActorHandle } from '../../runtime/supervised.ts'
 import type { BlockDeletions } from './block-deletions.ts'
@@ -20,6 +22,7 @@ import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../shared/
 import type { WorkerSnapshots } from './snapshots.ts'
 
 export type WorkerShardsDependencies = Readonly<{
+  head: Head
   shards: Map<number, Shard>
   /** Loads a shard that is assigned to this worker later than the others, and adds it to `shards`. */
   load: (id: number) => Shard
@@ -198,9 +201,9 @@ export class WorkerShards {
       if (cuts.canCut(shard)) {
         this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
         cuts.catchUp(shard)
-      }
+      } else if (shard.limiter.hasManyUnused && !cuts.isCutting(shard)) shard.dropUnused()
     })
-    send({ kind: 'applied', offsets, refusals: refused }, [offsets.buffer])
+    send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head) }, [offsets.buffer])
   }
 }
 

@@ -9,6 +9,7 @@ import type { WorkerPort } from '../../../src/ports/compute.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
+import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import { ActorRuntime } from '../../runtime/runtime.ts'
 import { RequestDispatcher } from './request-dispatch.ts'
 import { BlockCompaction } from './block-compaction.ts'
@@ -34,9 +35,6 @@ import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
 import { QueriedMetrics } from './queried-metrics.ts'
 
-/** How much of the head's share of the memory a series takes, for deciding how much of that share queries may borrow. */
-const bytesPerSeries = 600
-
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
   const { disk, clock, random } = ports
@@ -59,7 +57,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     shards.set(id, shard)
     const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce((a, b) => Math.max(a, b), 0)
     // the main thread reads this shard's log while the other shards are loaded
-    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, publisher })
+    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, publisher, headBytes: headBytes(head) })
     return shard
   }
   for (const id of setup.shards) load(id)
@@ -82,6 +80,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
   const hinted = new HintedRecords(disk, head.options)
   const open = new WorkerShards({
+    head,
     shards,
     load: (id) => {
       const first = head.count
@@ -149,7 +148,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   })
   const hear = (message: ToWorker, isBusy: boolean): void => {
     if (message.kind === 'records') head.views.advance()
-    queryPool.setHeadBytes(setup.worker, head.live * bytesPerSeries)
+    queryPool.setHeadBytes(setup.worker, headBytes(head))
     if (message.kind === 'request') dispatcher.take(message, isBusy)
     else open.hear(message)
   }

@@ -9,6 +9,22 @@ groups:
         annotations:
           summary: Samples are refused because the disk does not keep up.
           description: '{{ $labels.namespace }}/{{ $labels.pod }} refused {{ $value | humanize }} writes within five minutes.'
+      - alert: PromhiveSeriesLimitNear
+        expr: promhive_series_limit_used{job="promhive"} / promhive_series_limit{job="promhive"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: New series will soon be refused.
+          description: '{{ $value | humanizePercentage }} of the limit by {{ $labels.by }} {{ $labels.value }} is used. /tsdb-status shows what has grown.'
+      - alert: PromhiveSeriesRefused
+        # The counter begins with the first refusal, which increase() cannot see
+        expr: |
+          increase(promhive_series_limit_refused_samples_total{job="promhive"}[5m]) > 0
+          or (promhive_series_limit_refused_samples_total{job="promhive"} unless promhive_series_limit_refused_samples_total{job="promhive"} offset 5m)
+        labels: { severity: critical }
+        annotations:
+          summary: New series are refused, so queries and alerts may miss data.
+          description: 'The limit by {{ $labels.by }} {{ $labels.value }} has refused {{ $value | humanize }} samples. /tsdb-status names the metric and the label.'
       - alert: PromhiveMainThreadBusy
         expr: nodejs_eventloop_lag_p99_seconds{job="promhive"} > 0.2
         for: 15m

@@ -43,6 +43,8 @@ export type ApiOptions = EdgeOptions &
     appName: string
     /** The seed of the remote-write series cache's hash. Must be random. */
     seed: number
+    /** The memory for series, which also bounds this cache. Default: no limit. */
+    headBytes?: number
   }>
 
 export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUrl' | 'seed'> = {

@@ -1,4 +1,5 @@
 // Prometheus' HTTP interface: its routes, readiness, request metrics and errors.
+import { refusedRetryMs } from '../../model/appender.ts'
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -60,14 +61,22 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
           },
         },
         seed: options.seed,
+        headBytes: options.headBytes ?? Infinity,
       })
     : null
   try {
     const api = await startEdge(options, (closing) => prometheusSurface({ options, backend, receiver, closing, ...tools }), tools)
+    let sweeps: ReturnType<typeof clock.after> | null = null
+    const sweep = (): void => {
+      receiver!.sweep()
+      sweeps = clock.after(refusedRetryMs, sweep)
+    }
+    if (receiver !== null) sweep()
     return {
       addresses: api.addresses,
       close: async (graceMs) => {
         await api.close(graceMs)
+        sweeps?.cancel()
         receiver?.close()
       },
     }

@@ -10,6 +10,7 @@ import { success, successText } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter } from './openapi-operation.ts'
 import { described, integer, listOf, mapOf, ref, text } from './openapi-schemas.ts'
+import type { LimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import { timeText } from './time-text.ts'
 import { cardinalityQuery, type CardinalityQuery } from './cardinality-routes.ts'
@@ -22,6 +23,7 @@ export interface StatusBackend {
   monitors(): Promise<MonitorsStatus | null>
   /** The content of the bucket; null without one. */
   history(): Promise<HistoryOverview | null>
+  limits(): Promise<LimitsResponse>
   /** The values of flags as text, by name without dashes. */
   flags(): Readonly<Record<string, string>>
   /** The values of all flags for an empty command line. */
@@ -287,6 +289,13 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
           throw new PromhiveError('NOT_FOUND', 'this server reads no resources of prometheus-operator: start it with --kubernetes.monitors')
         return success(found)
       },
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/limits',
+      right: 'read',
+      serverOnly: true,
+      handler: async () => success(await status.limits()),
     },
     {
       methods: ['GET'],

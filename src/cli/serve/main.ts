@@ -8,7 +8,7 @@ import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../ports/node/compute.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
-import { setHeapFlags } from '../../ports/node/heap-flags.js'
+import { setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { nextTurn } from '../../ports/node/turn.ts'
@@ -153,7 +153,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()
   const exit = member === null ? ended.promise : Promise.race([ended.promise, member.storage.fenced])
-  const code = await run(server, pushgateway, exit, () => profiler.watch(), logger)
+  const code = await run(server, settings.memory, pushgateway, exit, () => profiler.watch(), logger)
   if (code !== 0) return code
   const fence = await exit
   if (fence === 'displaced') return startAgain(logger)
@@ -194,9 +194,12 @@ function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   }
 }
 
+const smallLimitBytes = 2 ** 31
+
 /** Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. */
 async function run(
   server: PrometheusServer,
+  { limitBytes }: Settings['memory'],
   pushgateway: PushgatewayServer | null,
   ended: Promise<unknown>,
   loadRest: () => Promise<void>,
@@ -205,6 +208,8 @@ async function run(
   try {
     await server.listen()
     setHeapFlags()
+    // By default, V8 lets each thread keep more than a hundred megabytes of garbage
+    if (limitBytes <= smallLimitBytes) setSmallHeapFlags()
     await server.start()
     await pushgateway?.start()
     keepCompiledLater(loadRest)

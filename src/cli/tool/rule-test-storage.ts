@@ -164,6 +164,10 @@ class TestStorage implements RuleTestStorage, Appender {
     throw new Error('BUG: rules open series by labels')
   }
 
+  isRefused(): boolean {
+    return false
+  }
+
   release(handle: SeriesHandle): void {
     this.#handles.delete(handle)
   }
@@ -179,7 +183,16 @@ class TestStorage implements RuleTestStorage, Appender {
     for (let i = 0; i < batch.length; i++) add(batch.handles[i]!, batch.times?.[i] ?? batch.timeMs, batch.values[i]!, null)
     for (const { handle, timeMs, histogram } of batch.histograms ?? []) add(handle, timeMs, histogram.sum, histogram)
     const refused = batch.length + (batch.histograms?.length ?? 0) - appended
-    const counts = { outOfOrder: refused, duplicate: 0, outOfBounds: 0, tooOld: 0, histogramsRefused: 0, exemplarsOutOfOrder: 0 }
+    const counts = {
+      outOfOrder: refused,
+      duplicate: 0,
+      outOfBounds: 0,
+      tooOld: 0,
+      overLimit: 0,
+      firstOverLimit: null,
+      histogramsRefused: 0,
+      exemplarsOutOfOrder: 0,
+    }
     return Promise.resolve({ appended, ...counts, pending: false, firstError })
   }
 

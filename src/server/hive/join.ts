@@ -26,6 +26,8 @@ export type JoinOptions = Readonly<{
   routePrefix: string
   /** Returns the SHA-256 of this node's current certificate; null for plain HTTP. */
   certificate: (() => string) | null
+  /** The node's memory for series. */
+  headBytes: number
   /** The number of shards in an existing data directory, which becomes the hive's if this node founds it; null for a new directory. */
   shards: number | null
   /** See MembershipOptions. */
@@ -87,6 +89,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         zone: flags['cluster.zone'],
         address: addressOf(options, port, nats),
         reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
+        headBytes: options.headBytes,
         setDataAside: options.setDataAside,
         shards: options.shards ?? flags['cluster.shards'],
         copies: flags['cluster.replicas'],

@@ -26,7 +26,7 @@ import {
   type PeerRequest,
   type PeerView,
 } from '../../../protocols/bus/peer-message.ts'
-import { decodeTable, logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { decodeTable, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
@@ -417,6 +417,10 @@ export class MemberStorage implements HivePart {
 
   refusal(): string | null {
     return this.#deps.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
+  }
+
+  shardHeadBytes(): number | null {
+    return shardHeadBytes(this.#deps.membership.table)
   }
 
   announceAgain(shard: ShardId): void {

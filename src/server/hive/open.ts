@@ -64,6 +64,7 @@ export async function openHiveNode(
       dataDirectory,
       routePrefix,
       certificate: web?.current().tls ? () => web.fingerprint() : null,
+      headBytes: settings.memory.headBytes,
       shards,
       setDataAside: hasData ? setDataAside : null,
     },

@@ -12,6 +12,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     routePrefix,
     readTimeoutMs: flags['web.read-timeout'],
     connectionsMax: flags['web.max-connections'],
+    headBytes: memory.headBytes,
     responseBytesMax: Math.min(1 << 30, memory.limitBytes / 4),
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],

@@ -39,6 +39,7 @@ import { selectExemplars, seriesBackend } from './series-backend.ts'
 import type { Settings } from './settings.ts'
 import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { limitStatus } from '../storage/limit-status.ts'
 import type { Storage } from '../storage/storage.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { largest } from '../../base/extremes.ts'
@@ -264,6 +265,7 @@ function statusBackend(deps: BackendDependencies): StatusBackend {
       const unset = Object.entries(worked()).filter(([name]) => !settings.given.has(name as keyof typeof defaults))
       return flagsForApi(defaults, Object.fromEntries(unset))
     },
+    limits: () => limitStatus(deps.storage(), settings.memory),
     buildInfo: () => apiBuildInfo,
     runtimeInfo: () => ({
       startTimeMs: deps.startTimeMs,

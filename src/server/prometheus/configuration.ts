@@ -6,7 +6,9 @@ import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { printProblem } from '../../schema/problem.ts'
+import { noSeriesLimits, type SeriesLimits } from '../../model/series-limits.ts'
+import { loadSeriesLimits } from '../../config/series-limits-config.ts'
+import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
 import { type ConfigFiles } from '../../config/config-files.ts'
 import { loadConfig, type PrometheusConfig } from '../../config/prometheus-config.ts'
 import { loadRuleFiles, type KnownRuleFiles, type RuleChecks } from '../../config/rule-files.ts'
@@ -20,12 +22,17 @@ export type Loaded = Readonly<{
   config: PrometheusConfig
   groups: readonly RuleGroup[]
   ruleFiles: KnownRuleFiles
+  seriesLimits: SeriesLimits
+  /** '' for none. */
+  limitsFile: string
   warnings: readonly string[]
   files: readonly string[]
 }>
 
 export type LoadSettings = Readonly<{
   configFile: string
+  /** --storage.limits.file. Default: none. */
+  limitsFile?: string
   /** Set if `configFile` is the example: the values to put into it for this server. */
   example?: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether sections that agents do not use are refused. */
@@ -90,8 +97,14 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
   const rules = loadRuleFiles(config.ruleFiles, checks, before)
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
+  const { limitsFile = '' } = settings
+  const problems: ConfigProblem[] = []
+  const seriesLimits = limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems)
+  if (seriesLimits === null) throw invalid(limitsFile, problems.map(printProblem))
   return {
     config,
+    seriesLimits,
+    limitsFile,
     groups: rules.groups,
     ruleFiles: rules.known,
     warnings: [...config.warnings, ...rules.warnings],
@@ -121,11 +134,13 @@ function invalid(path: string, lines: readonly string[]): PromhiveError {
 /**
  * Changes when a file of the configuration changes, or the set of files that its globs match.
  * @param nameOf the name that stands for a path.
+ * @param withLimits false: the file of series limits is left out, because nodes with different ones can still share their work.
  */
-export function checksumOf(loaded: Loaded, nameOf: (path: string) => string = (path) => path): number {
+export function checksumOf(loaded: Loaded, nameOf: (path: string) => string = (path) => path, withLimits = true): number {
+  const limitsFiles = withLimits && loaded.limitsFile !== '' ? [loaded.limitsFile] : []
   const globs = [...loaded.config.ruleFiles, ...loaded.config.scrapeConfigFiles].flatMap((pattern) => nodeConfigFiles.glob(pattern))
   let crc = 0
-  for (const path of new Set([...loaded.files, ...globs])) {
+  for (const path of new Set([...loaded.files, ...globs, ...limitsFiles])) {
     let bytes: Uint8Array
     try {
       bytes = existsSync(path) ? nodeConfigFiles.readFile(path) : utf8Bytes('\0missing')
@@ -140,7 +155,7 @@ export function checksumOf(loaded: Loaded, nameOf: (path: string) => string = (p
 /** A checksum that is the same on all nodes of a hive with this configuration, whatever directory it is in. */
 export function sharedChecksumOf(loaded: Loaded, { configFile, example }: Pick<LoadSettings, 'configFile' | 'example'>): string {
   const folder = dirname(resolve(configFile))
-  const checksum = checksumOf(loaded, (path) => (path === configFile ? '' : relative(folder, resolve(path))))
+  const checksum = checksumOf(loaded, (path) => (path === configFile ? '' : relative(folder, resolve(path))), false)
   // With the example, each node scrapes itself, and no other node can do this for it
   return `${checksum.toString(16)}${example?.address ?? ''}`
 }

@@ -26,6 +26,7 @@ export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependen
   let options: OtlpOptions | null = null
   return new OtlpReceiver({
     ...deps,
+    headBytes: settings.memory.headBytes,
     seed: random.below(0x7fffffff),
     options() {
       const { otlp } = loaded().config

@@ -20,6 +20,7 @@ import type { RelabelRule } from '../../relabel/rule.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
 import { discoveryMetrics } from '../../discovery/metrics.ts'
+import { ScrapeMemory } from '../../scrape/scrape-memory.ts'
 import { offsetSeed } from '../../scrape/target.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
@@ -205,6 +206,7 @@ export function createScrapes({ settings, storage, ports, runtime, loaded }: Rol
     runtime,
     ...workOf(ports, pauses),
     appender: storage.appender.lingering(),
+    memory: new ScrapeMemory(settings.memory, () => storage.workers.headBytes),
     http,
     logger: scrapeLogger,
     features: {

@@ -14,6 +14,7 @@ import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
 import { startApi } from '../../api/prometheus/prometheus-api.ts'
 import { Notifications, notices } from '../../api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
+import { refusedRetryMs } from '../../model/appender.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Compute } from '../../ports/compute.ts'
 import type { Profiler } from '../../ports/profiler.ts'
@@ -57,6 +58,7 @@ import type { Tracing } from '../../tracing/tracing.ts'
 import { tracedHttp } from '../../tracing/traced-http.ts'
 import { openTracing } from '../tracing.ts'
 import { agentMetrics } from '../storage/agent-metrics.ts'
+import { limitMetrics, limitStatus } from '../storage/limit-status.ts'
 import { storageMetrics } from '../storage/storage-metrics.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
@@ -208,6 +210,7 @@ export class Server {
       // a node that was cut off for a while has missed orders
       this.#every(learnPausesEveryMs, () => roles.learnPauses())
     }
+    if (this.#otlp !== null) this.#every(refusedRetryMs, async () => this.#otlp?.sweep())
     this.#every(flags['storage.tsdb.block-reload-interval'], () => storage.maintain())
     if (flags['config.auto-reload'] || features.has('auto-reload-config'))
       this.#every(flags['config.auto-reload-interval'], this.#configuration.reloaderOfChanges())
@@ -230,11 +233,12 @@ export class Server {
           chunkRangeMs: storage.chunkRangeMs,
         })
     storage.filesDamaged += taken?.damages ?? 0
-    this.#appender.become(storage.appender)
+    this.#appender.become(storage.appender.receiving())
     metrics.collect(async () => {
       const families = await storageMetrics(storage)
       return isAgent ? [...families, ...agentMetrics(families, storage.appender.exemplarsAppended)] : families
     })
+    if (!isAgent) metrics.collect(async () => limitMetrics(await limitStatus(storage, this.#settings.memory)))
     if (member !== null) metrics.collect(() => [...member.hive.metrics(), ...member.storage.metrics()])
     let history: ServerHistory | null = null
     if (hasHistory) {

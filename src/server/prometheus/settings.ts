@@ -24,6 +24,7 @@ export type Settings = Readonly<{
   features: ReadonlySet<FeatureName>
   promql: PromqlFeatures
   configFile: string
+  limitsFile: string
   /** Set if no configuration file is given or found. Then the example is used, which scrapes this server. */
   example: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether a bucket with older samples is configured. */
@@ -51,7 +52,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'web.cors.origin', 'storage.tsdb.path', 'storage.tsdb.min-block-duration', 'storage.tsdb.max-block-duration',
   'storage.tsdb.allow-overlapping-compaction', 'storage.tsdb.max-block-chunk-segment-size',
   'storage.tsdb.wal-segment-size', 'storage.tsdb.wal-compression', 'storage.tsdb.wal-compression-type', 'storage.tsdb.retention.time', 'storage.tsdb.retention.size', 'storage.tsdb.no-lockfile',
-  'storage.tsdb.samples-per-chunk', 'storage.tsdb.block-reload-interval', 'storage.shards', 'storage.workers', 'storage.whole-blocks.path',
+  'storage.tsdb.samples-per-chunk', 'storage.tsdb.block-reload-interval', 'storage.shards', 'storage.workers', 'storage.whole-blocks.path', 'storage.limits.file',
   'storage.remote.flush-deadline', 'storage.remote.read-sample-limit', 'storage.remote.read-concurrent-limit', 'storage.remote.read-max-bytes-in-frame', 'storage.tsdb.delay-compact-file.path', 'scrape.adjust-timestamps', 'scrape.timestamp-tolerance',
   'web.search.max-limit', 'web.metadata.default-time-range', 'rules.alert.for-outage-tolerance', 'rules.alert.for-grace-period', 'rules.alert.resend-delay',
   'rules.max-concurrent-evals', 'alertmanager.notification-queue-capacity', 'alertmanager.notification-batch-size',
@@ -79,6 +80,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
     features,
     promql: promqlFeatures(features),
     configFile: isConfigured ? flags['config.file'] : exampleConfig,
+    limitsFile: flags['storage.limits.file'],
     example: isConfigured ? undefined : { address: ownAddress(flags), metricsPath: `${routePrefix === '/' ? '' : routePrefix}/metrics` },
     hasHistory: flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '',
     isAgent: flags.agent,

@@ -138,7 +138,7 @@ export const mistakes = {
     storage: (storage, clock) => {
       const { appender } = storage
       const append = appender.append.bind(appender)
-      const nothing = { appended: 0, outOfOrder: 0, duplicate: 0, outOfBounds: 0, tooOld: 0, histogramsRefused: 0, exemplarsOutOfOrder: 0, pending: true, firstError: '' } // prettier-ignore
+      const nothing = { appended: 0, outOfOrder: 0, duplicate: 0, outOfBounds: 0, tooOld: 0, overLimit: 0, firstOverLimit: null, histogramsRefused: 0, exemplarsOutOfOrder: 0, pending: true, firstError: '' } // prettier-ignore
       appender.append = (batch) =>
         batch.timeMs < clock.nowMs() - 9_000 ? Promise.resolve({ ...nothing, appended: batch.length }) : append(batch)
       return storage

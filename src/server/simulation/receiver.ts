@@ -27,6 +27,7 @@ export class Receiver {
     const appender: Appender = {
       open: (labels) => names.push(labels.join()) - 1,
       openBytes: (bytes) => names.push(decodeLabels(bytes.slice()).join()) - 1,
+      isRefused: () => false,
       release: () => {},
       append({ length, handles, times, timeMs }) {
         for (let i = 0; i < length; i++) samples.push([names[handles[i]!]!, times?.[i] ?? timeMs])

@@ -11,8 +11,9 @@ export class DeferredAppender implements Appender {
     if (this.#appender === null) throw new PromhiveError('UNAVAILABLE', 'cannot append: the storage is not open yet')
     return this.#appender
   }
-  open: Appender['open'] = (labels) => this.#opened().open(labels)
+  open: Appender['open'] = (labels, isExempt) => this.#opened().open(labels, isExempt)
   openBytes: Appender['openBytes'] = (labels) => this.#opened().openBytes(labels)
+  isRefused: Appender['isRefused'] = (handle) => this.#opened().isRefused(handle)
   release: Appender['release'] = (handle) => this.#opened().release(handle)
   append: Appender['append'] = (batch) => this.#opened().append(batch)
 }

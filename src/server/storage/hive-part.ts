@@ -27,6 +27,8 @@ export interface HivePart extends OtherReplicas {
   announceAgain(shard: ShardId): void
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal(): string | null
+  /** The memory for the series of one shard; null while a member runs a release without series limits. */
+  shardHeadBytes(): number | null
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */

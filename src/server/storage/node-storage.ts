@@ -79,7 +79,7 @@ export function openNodeStorage(
 }
 
 /** The settings of the storage that a reload may change. */
-export function storageSettings({ flags, features }: Settings, { config }: Loaded): StorageSettings {
+export function storageSettings({ flags, features }: Settings, { config, seriesLimits }: Loaded): StorageSettings {
   const {
     retentionTimeMs,
     retentionSizeBytes,
@@ -102,6 +102,7 @@ export function storageSettings({ flags, features }: Settings, { config }: Loade
     },
     outOfOrderTimeWindowMs,
     staleSeriesCompactionThreshold,
+    seriesLimits,
     owner: config.global.externalLabels.length === 0 ? '' : printLabels(config.global.externalLabels),
   }
 }

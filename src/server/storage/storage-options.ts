@@ -1,5 +1,6 @@
 // The options of a node's storage.
 import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { SeriesLimits } from '../../model/series-limits.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { BlockOptions } from '../../../actors/storage-shard/shared/worker-protocol.ts'
 
@@ -33,6 +34,8 @@ export type StorageOptions = Readonly<{
    * Default: none.
    */
   owner?: string
+  /** Default: none. */
+  seriesLimits?: SeriesLimits
   /** The share of stale series in the heads at which they are written to separate blocks; 0 for never. */
   staleSeriesCompactionThreshold: number
   /**
@@ -53,4 +56,7 @@ export type StorageOptions = Readonly<{
   headSegmentBytes?: number
 }>
 /** The options that a new configuration may change while the storage is open. */
-export type StorageSettings = Pick<StorageOptions, 'blocks' | 'outOfOrderTimeWindowMs' | 'staleSeriesCompactionThreshold' | 'owner'>
+export type StorageSettings = Pick<
+  StorageOptions,
+  'blocks' | 'outOfOrderTimeWindowMs' | 'staleSeriesCompactionThreshold' | 'owner' | 'seriesLimits'
+>

@@ -6,6 +6,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory-budget.ts'
+import { causeText, noSeriesLimits, type ShardLimits } from '../../model/series-limits.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerPort } from '../../ports/compute.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
@@ -18,6 +19,7 @@ import { StorageWorkers, type ReadableLog, type ReplayProgress, type WorkersOpti
 import { publisherEpochs } from '../../../actors/storage-shard/shared/publishers.ts'
 import { setAsideNames } from '../../../actors/storage-shard/shared/shard-files.ts'
 import type { HivePart } from './hive-part.ts'
+import { OversizedHeads } from './oversized-heads.ts'
 import { RetainedLog } from './retained-log.ts'
 import { openLayout, writeLayout, type Layout } from './layout.ts'
 import { LogMetrics } from './log-metrics.ts'
@@ -117,7 +119,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   const startedMs = clock.monotonicMs()
   makeDurableDirectory(disk, own)
   const lock = options.lockFile ? disk.lock(`${dataDirectory}/lock`) : null
-  let started: StorageWorkers | null = null
+  let started = null as StorageWorkers | null
   try {
     const { layout, damaged } = beginLayout(options, deps)
     const cleanStart = layout.clean
@@ -131,24 +133,43 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter((id) => setAsideNames(disk, dataDirectory, id).length > 0)
     if (setAside.length > 0) await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog })
     let appender: LogAppender | null = null
-    const workers = (started = newWorkers(options, deps, layout, {
-      onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
-      onApplied: (shard, offset, refusals, publisher) =>
-        hive === undefined ? appender?.applied(shard, offset, refusals) : hive.applied(shard, offset, refusals, publisher),
-    }))
+    const oversized = oversizedHeads(options, deps, layout)
+    const hasShrunk = oversized.areInSnapshots()
+    if (hasShrunk) await oversized.shrink(await ownLog)
     const opening = Promise.withResolvers<ReadableLog>()
-    // the workers load their snapshots while the log is being opened
-    const recovered = workers.start(opening.promise)
-    recovered.catch(() => {}) // prevents an unhandled rejection if opening the log fails; otherwise awaited below
+    const tooLarge = Promise.withResolvers<'too large'>()
+    const startWorkers = (): [StorageWorkers, Promise<void>] => {
+      started = newWorkers(options, deps, layout, {
+        onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
+        onApplied: (shard, offset, refusals, publisher) =>
+          hive === undefined ? appender?.applied(shard, offset, refusals) : hive.applied(shard, offset, refusals, publisher),
+        onHeadBytes: (bytes) => bytes > oversized.bytesMax && hive === undefined && !hasShrunk && tooLarge.resolve('too large'),
+      })
+      // the workers load their snapshots while the log is being opened
+      const recovered = started.start(opening.promise)
+      recovered.catch(() => {}) // prevents an unhandled rejection if opening the log fails; otherwise awaited below
+      return [started, recovered]
+    }
+    let [workers, recovered] = startWorkers()
     const embedded = await ownLog
     const log = embedded ?? (await hive!.openLog())
     const retained = embedded === null ? null : new RetainedLog(embedded, layout.shards, options.holdLog ?? false)
     opening.resolve(retained ?? log)
     deps.onRecovering?.()
+    if ((await Promise.race([tooLarge.promise, recovered])) === 'too large') {
+      await workers.giveUp()
+      sweepUnfinished(disk, dataDirectory)
+      await oversized.shrink(log)
+      Object.assign(workers.replay, { total: 0, done: 0 })
+      ;[workers, recovered] = startWorkers()
+    }
     await recovered
     const opened = (appender = newAppender(options, deps, log, workers, layout.shards))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
+    opened.limits.current = () => shardLimits(options, settings, layout.shards, hive)
+    // the other replicas must stop counting the ended series too
+    if (hasShrunk && hive !== undefined) opened.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
     const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
     return {
@@ -227,11 +248,23 @@ function beginLayout(
   return { ...found, layout }
 }
 
+function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layout: Layout): OversizedHeads {
+  const { hive, replay: _, ...alone } = deps
+  return new OversizedHeads({
+    ...alone,
+    dataDirectory: options.dataDirectory,
+    // An agent has no blocks
+    memory: (options.forgetsChunks === true ? undefined : options.memory) ?? memoryBudget(Infinity),
+    shards: hive?.held ?? Array.from({ length: layout.shards }, (_, shard) => shard),
+    workerOf: (shard) => newWorkers({ ...options, workers: 1 }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }),
+  })
+}
+
 function newWorkers(
   options: StorageOptions,
   deps: StorageDependencies,
   layout: Layout,
-  heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied'>,
+  heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied' | 'onHeadBytes' | 'held'>,
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
@@ -270,7 +303,7 @@ function newWorkers(
 
 function newAppender(
   options: StorageOptions,
-  { clock, hive }: StorageDependencies,
+  { clock, logger, hive }: StorageDependencies,
   log: RecordLog,
   workers: StorageWorkers,
   shards: number,
@@ -285,6 +318,7 @@ function newAppender(
     lingerMs: hive === undefined ? lingerMs : hiveLingerMs,
     appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
     outstandingBytesMax,
+    receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),
     storesStartTimes: options.startTimes ?? false,
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,
@@ -297,7 +331,19 @@ function newAppender(
     }),
   })
   appender.outOfOrderWindowMs = options.outOfOrderTimeWindowMs
+  appender.limits.onRefusing = (cause) => logger.warn({ err: causeText(cause) }, 'A series limit is reached')
   return appender
+}
+
+/** The limits that this node's records carry; null if there are none, or if a node of the hive could not apply them. */
+function shardLimits(options: StorageOptions, settings: StorageSettings, shards: number, hive: HivePart | undefined): ShardLimits | null {
+  // An agent forwards the log, whatever its head refuses
+  if (options.forgetsChunks === true) return null
+  const headBytesMax = hive === undefined ? (options.memory?.headBytes ?? Infinity) / shards : hive.shardHeadBytes()
+  const { seriesMax, labels } = settings.seriesLimits ?? noSeriesLimits
+  const enforced = labels.filter(({ isEnforced }) => isEnforced)
+  if (headBytesMax === null || (headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0)) return null
+  return { seriesMax, labels: enforced, shards, headBytesMax }
 }
 
 const noFiles: LogFiles = {

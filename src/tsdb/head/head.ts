@@ -136,6 +136,23 @@ export class Head {
     return this.#create(hash, pairs, shard, createdUs)
   }
 
+  /**
+   * Like `series`, but creates nothing; −1 if the series is new.
+   * @param pairs receives the ids of its label pairs, −1 for new ones. It must have those of the previous call, which are tried first.
+   */
+  find(bytes: Uint8Array, from: number, to: number, pairs: number[]): number {
+    if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
+    const view = this.#labelView
+    let n = 0
+    for (let i = from; i < to; n++) {
+      const end = labelEnd(bytes, i)
+      if (n === pairs.length || pairs[n]! < 0 || !this.pairs.isPair(pairs[n]!, view, i, end)) pairs[n] = this.pairs.findBytes(bytes, i, end)
+      i = end
+    }
+    if (pairs.length !== n) pairs.length = n
+    return pairs.includes(-1) ? -1 : this.#table.find(hashRange(view, from, to, 0) >>> 0, pairs, this.hashes, this.labelLists)
+  }
+
   labels(series: number): Labels {
     const page = this.labelLists.page(series)
     const start = this.labelLists.start(series)
@@ -408,6 +425,12 @@ export class Head {
     let oldest = this.openFrom(series)
     for (let link = this.newestChunk[series]!; link !== 0; link = this.chunks.previous[link - 1]!) oldest = this.chunks.minTimes[link - 1]!
     return oldest
+  }
+
+  /** Time of the newest sample of a series, apart from late ones; −Infinity if it has none. */
+  newestTime(series: number): number {
+    if (this.#hasOpen(series)) return this.xor.times[series]!
+    return this.newestChunk[series] === 0 ? -Infinity : this.chunks.maxTime(this.newestChunk[series]! - 1)
   }
 
   /** Drops all samples of a series, as if it had just been created. */

@@ -21,6 +21,9 @@ export class LabelLists {
   /** Free places of removed series, by the number of pairs that they can hold. */
   readonly #free: number[][] = []
 
+  /** Number of labels of all series together. */
+  total = 0
+
   get byteLength(): number {
     return this.#pages.length * labelPageEntries * 4
   }
@@ -52,6 +55,7 @@ export class LabelLists {
     const page = this.#pages[place >>> pageBits]!
     let at = place & inPage
     page[at++] = pairs.length
+    this.total += pairs.length
     for (const pair of pairs) page[at++] = pair
     this.#at[series] = place
   }
@@ -60,6 +64,7 @@ export class LabelLists {
   release(series: number): void {
     const at = this.#at[series]!
     const count = this.#pages[at >>> pageBits]![at & inPage]!
+    this.total -= count
     ;(this.#free[count] ??= []).push(at)
   }
 
@@ -84,6 +89,7 @@ export class LabelLists {
       while (from < end) page[at++] = pairs[lists[from++]!]!
     }
     this.#used = at
+    this.total += lists.length - n
   }
 
   /** Finds room for a count and this many pairs. */

@@ -48,6 +48,11 @@ export class LabelPairs {
     return this.#arena.length + (this.#hashes.length * 4 + this.#table.length) * 4
   }
 
+  /** Size of all names and values. */
+  get textBytes(): number {
+    return this.#used - this.#dead
+  }
+
   /** The id of the pair in bytes[from, to). Adds the pair if it is new. */
   intern(bytes: Uint8Array, from: number, to: number): number {
     const hash = hashBytes(bytes, from, to)
@@ -65,12 +70,16 @@ export class LabelPairs {
     key.length = 0
     key.text(name)
     key.text(value)
-    const bytes = key.written()
-    const hash = hashBytes(bytes, 0, bytes.length)
+    return this.findBytes(key.bytes, 0, key.length)
+  }
+
+  /** Like `find`, for the pair in bytes[from, to). */
+  findBytes(bytes: Uint8Array, from: number, to: number): number {
+    const hash = hashBytes(bytes, from, to)
     const mask = this.#table.length - 1
     let slot = hash & mask
     for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] === hash && this.#has(entry - 1, bytes, 0, bytes.length)) return entry - 1
+      if (this.#hashes[entry - 1] === hash && this.#has(entry - 1, bytes, from, to)) return entry - 1
     }
     return -1
   }

@@ -30,6 +30,7 @@ import type { HaReplicasState } from './ha-replicas.ts'
 import type { Head } from './head.ts'
 import { labelPageEntries } from './label-lists.ts'
 import type { LateState } from './out-of-order.ts'
+import type { LimiterState } from './series-limiter.ts'
 import { unpackPieces } from './snapshot-pack.ts'
 import type { StartState } from './start-runs.ts'
 
@@ -57,6 +58,8 @@ export type ShardState = Readonly<{
   lacksUntilMs?: number
   /** Offset of the shard's last rewind. Missing if there was none. Older versions ignore it. */
   rewoundAt?: number
+  /** Missing without series limits. Older versions ignore it. */
+  limiter?: LimiterState
   minTime: number
   maxTime: number
   cutUntil: number
@@ -256,6 +259,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
     ...(meta.arrivals !== undefined && { arrivals: meta.arrivals }),
     ...(meta.lacksUntilMs !== undefined && { lacksUntilMs: meta.lacksUntilMs }),
     ...(meta.rewoundAt !== undefined && { rewoundAt: meta.rewoundAt }),
+    ...(meta.limiter !== undefined && { limiter: meta.limiter }),
     minTime: meta.minTime,
     maxTime: meta.maxTime,
     cutUntil: meta.cutUntil,

@@ -348,6 +348,7 @@ it('a stopped manager writes nothing more', async () => {
   await rig.clock.advance(5 * intervalMs)
   expect(rig.appender.batches.length).toBe(before)
   expect(rig.appender.open_.size).toBe(0)
+  expect(rig.registry.families().filter(({ samples }) => samples.some(({ labels }) => labels.includes('j')))).toEqual([])
 })
 
 it('metadata, by target', async () => {

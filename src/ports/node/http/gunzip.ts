@@ -35,7 +35,7 @@ export async function decompress(
   inflater.open(body)
   for (let done = false; !done;) {
     done = inflater.step(into, bytesMax)
-    if (into.length > bytesMax) {
+    if (into.length > bytesMax || !into.accepts(into.length)) {
       inflater.drop()
       throw tooLarge(bytesMax)
     }

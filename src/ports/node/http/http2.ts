@@ -227,8 +227,9 @@ class Streaming {
   #take(bytes: Buffer): void {
     if (this.#settled) return
     const { bytesMax } = this.#exchange
-    if (this.#body.length + bytes.length > bytesMax) this.fail(tooLarge(bytesMax))
-    else this.#body.append(bytes, 0, bytes.length)
+    if (this.#body.length + bytes.length > bytesMax) return this.fail(tooLarge(bytesMax))
+    this.#body.append(bytes, 0, bytes.length)
+    if (this.#exchange.into?.accepts(this.#body.length) === false) this.fail(tooLarge(this.#body.length))
   }
 
   #finish(): void {

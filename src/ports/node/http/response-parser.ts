@@ -41,6 +41,7 @@ export class ResponseReader {
   /** Whether the connection can be used again after the answer. */
   keepAlive = false
   readonly #bytesMax: number
+  readonly #plain: BodyBuffer
   readonly packed: BodyBuffer
   /** Memory that the body is read into. */
   body: BodyBuffer
@@ -67,7 +68,7 @@ export class ResponseReader {
   constructor(bytesMax: number, plain: BodyBuffer, packed: BodyBuffer) {
     this.#bytesMax = bytesMax
     this.packed = packed
-    this.body = plain
+    this.body = this.#plain = plain
   }
 
   /**
@@ -108,6 +109,7 @@ export class ResponseReader {
     const { body } = this
     if (body.length + to - at > this.#bytesMax) throw tooLarge(this.#bytesMax)
     body.append(bytes, at, to)
+    if (!this.#plain.accepts(body.length)) throw tooLarge(body.length)
     this.#left -= to - at
     if (this.#left === 0) {
       if (this.#state === state.body) this.#finish()

@@ -1,0 +1,35 @@
+// The response of /api/promhive/limits: the memory budget of a node, and how near its series are to their limits.
+
+export type LimitsResponse = Readonly<{
+  /** All in bytes; null without a memory limit. `headUsedBytes` is an estimate. */
+  memory: Readonly<{
+    limitBytes: number
+    runtimeBytes: number
+    headBytes: number
+    scrapeBytes: number
+    queryBytes: number
+    cacheBytes: number
+    headUsedBytes: number
+  }> | null
+  /** The fullest first. */
+  limits: readonly LimitUse[]
+  /** The newest first. */
+  refusals: readonly LimitRefusal[]
+}>
+
+/**
+ * `by` is a label name, `__total__` or `__memory__`.
+ * `limit` and `used` are numbers of series; in a hive, estimated from this node's shards.
+ */
+export type LimitUse = Readonly<{ by: string; value: string; limit: number; used: number; enforced: boolean }>
+
+/** The samples of this node's writers that a limit has refused. `metric` and `label` name their main source, or are ''. */
+export type LimitRefusal = Readonly<{
+  by: string
+  value: string
+  samples: number
+  lastMs: number
+  message: string
+  metric: string
+  label: string
+}>

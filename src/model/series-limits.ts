@@ -1,0 +1,103 @@
+// Limits of the number of series, and the causes for which a new series is refused. src/tsdb/head/series-limiter.ts applies them.
+import { labelValue, quote, type Labels } from './labels.ts'
+
+/** A limit for each value of the label `by`. 0 means no limit. */
+export type LabelLimit = Readonly<{
+  by: string
+  seriesMax: number
+  except: readonly (readonly [value: string, seriesMax: number])[]
+  /** False: the series are only counted. */
+  isEnforced: boolean
+}>
+
+/** The limits that the user has set, for all shards together. 0 means no limit. */
+export type SeriesLimits = Readonly<{ seriesMax: number; labels: readonly LabelLimit[] }>
+
+export const noSeriesLimits: SeriesLimits = { seriesMax: 0, labels: [] }
+
+/** The limits as a record carries them to its shard. `headBytesMax` is the memory for the series of this one shard, or Infinity. */
+export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number }>
+
+/** These stand in the place of a label name for the limits that concern all series. */
+export const byTotal = '__total__'
+export const byMemory = '__memory__'
+
+/** The metric that most of some series belong to, its share of them from 0 to 1, and its label with the most values ('' for none). */
+export type SeriesSource = Readonly<{ metric: string; share: number; label: string }>
+
+/** The limit that has refused a series. With `byMemory`, the value is the series' job. */
+export type LimitCause = Readonly<{ by: string; value: string; seriesMax: number; source: SeriesSource | null }>
+
+/** For a series of which only the refusal is remembered. */
+export const forgottenCause: LimitCause = { by: '', value: '', seriesMax: 0, source: null }
+
+/** One shard's part of a limit. Hashing divides series unevenly, so it allows for four standard deviations more than the mean. */
+export function shardShare(seriesMax: number, shards: number): number {
+  if (seriesMax === 0) return Infinity
+  const mean = seriesMax / shards
+  return shards === 1 ? seriesMax : Math.ceil(mean + 4 * Math.sqrt(mean))
+}
+
+/** Names the limit. Says nothing about other series, so that it can be shown to any sender. */
+export function limitText({ by, value, seriesMax }: LimitCause): string {
+  const limit = `is at its limit of ${seriesMax.toLocaleString('en-US')} series`
+  if (by === '') return 'a series limit is reached'
+  if (by === byTotal) return `the storage ${limit}`
+  if (by !== byMemory) return `${by}=${quote(value)} ${limit}`
+  return `the memory limit leaves no room for new series${value === '' ? '' : ` of job=${quote(value)}`}`
+}
+
+export function sourceText({ metric, share, label }: SeriesSource): string {
+  return `about ${Math.round(share * 100)} % of them are ${metric}${label === '' ? '' : `, whose label ${label} has the most values`}`
+}
+
+/** Names the limit and, if it is known, where the refused series come from. */
+export function causeText(cause: LimitCause): string {
+  return `new series are refused, because ${limitText(cause)}${cause.source === null ? '' : `; ${sourceText(cause.source)}`}`
+}
+
+/** Finds the source of many series from a sample of them; null if the sample is empty. */
+export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
+  const [first] = [...Map.groupBy(sample, (labels) => labelValue(labels, '__name__'))].sort(([, a], [, b]) => b.length - a.length)
+  if (first === undefined) return null
+  const [metric, series] = first
+  const values = new Map<string, Set<string>>()
+  for (const labels of series)
+    for (let i = 0; i < labels.length; i += 2) values.set(labels[i]!, (values.get(labels[i]!) ?? new Set<string>()).add(labels[i + 1]!))
+  // In a small sample, the buckets of a histogram may outnumber the values of the label that multiplies them
+  const rank = ([name, { size }]: [string, Set<string>]): number => (name === 'le' ? Math.min(size, 1.5) : size)
+  const [most] = [...values].filter(([, { size }]) => size > 1).sort((a, b) => rank(b) - rank(a))
+  return { metric, share: series.length / sample.length, label: most?.[0] ?? '' }
+}
+
+/** Gives numbers from 1 on to the causes of refusals, so that a column can hold them. The oldest are forgotten, but no number is reused. */
+export class CauseTable<T> {
+  readonly #ids = new Map<string, number>()
+  readonly #entries = new Map<number, T>()
+  #lastId = 0
+
+  /** The number of a limit. Creates its entry if it is new. */
+  idOf(by: string, value: string, create: () => T): number {
+    const key = `${by}\0${value}`
+    const known = this.#ids.get(key)
+    if (known !== undefined) return known
+    if (this.#ids.size === causesMax) {
+      const [oldest, id] = this.#ids.entries().next().value!
+      this.#ids.delete(oldest)
+      this.#entries.delete(id)
+    }
+    this.#ids.set(key, ++this.#lastId)
+    this.#entries.set(this.#lastId, create())
+    return this.#lastId
+  }
+
+  get(id: number): T | undefined {
+    return this.#entries.get(id)
+  }
+
+  entries(): T[] {
+    return [...this.#entries.values()]
+  }
+}
+
+const causesMax = 100

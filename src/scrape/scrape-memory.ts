@@ -1,0 +1,142 @@
+// Keeps scrapes within their share of the memory budget. A response is watched while it arrives, and is given up as soon as it is clear
+// that it exceeds the job's `sample_limit`, or that reading it would take more memory than there is. Small responses are not watched, nor
+// those of a size that the target has delivered before, so a flood from other targets does not affect them.
+import { readLabels } from '../../protocols/exposition/entries.ts'
+import { entry, LineReader } from '../../protocols/exposition/line-reader.ts'
+import { memoryBudget, type MemoryBudget } from '../base/memory-budget.ts'
+import type { Labels } from '../model/labels.ts'
+import { sourceOf, sourceText } from '../model/series-limits.ts'
+import type { BodyBuffer } from '../ports/body-buffer.ts'
+
+export const sampleLimitError = 'sample limit exceeded'
+
+const unwatchedBytes = 1 << 20
+/** The memory for reading a response: for each of its bytes and lines, and for each series if it is read into objects. */
+const cost = { byte: 2.5, line: 100, keyedSeries: 500 } as const
+/** The memory that a target and the appender keep for a refused series. */
+const refusedSeriesBytes = 60
+const sampleLength = 32
+const [lineFeed, hash] = [10, 35]
+
+export class ScrapeMemory {
+  readonly #budget: MemoryBudget
+  readonly #headBytes: () => number
+  /** Size of all responses that are being watched. */
+  watchedBytes = 0
+  /** Number of refused series that all targets remember. */
+  refusedSeries = 0
+
+  /** @param headBytes returns the memory that series take now. */
+  constructor(budget = memoryBudget(Infinity), headBytes = (): number => 0) {
+    this.#budget = budget
+    this.#headBytes = headBytes
+  }
+
+  /**
+   * The memory for large responses. They may borrow half of what the head does not use; their series may need the other half. The minimum
+   * lets a large target continue after a restart, when its usual size is not known.
+   */
+  get bytesMax(): number {
+    const { scrapeBytes, headBytes } = this.#budget
+    return scrapeBytes + Math.max(scrapeBytes, (headBytes - this.#headBytes()) / 2)
+  }
+
+  /** The memory that is kept for later responses. */
+  get spareBytesMax(): number {
+    return this.#budget.scrapeBytes / 4
+  }
+
+  get remembersTooMany(): boolean {
+    return this.refusedSeries * refusedSeriesBytes > this.#budget.scrapeBytes / 4
+  }
+}
+
+export type WatchOptions = Readonly<{
+  /** The size of a response whose series were all stored. */
+  provenBytes: number
+  /** 0 if there is none, or if lines may be dropped or merged before it applies. */
+  sampleLimit: number
+}>
+
+/** Watches one response. */
+export class BodyWatch {
+  readonly #memory: ScrapeMemory
+  readonly #body: BodyBuffer
+  readonly #options: WatchOptions
+  #heldBytes = 0
+  #countedUntil = 0
+  /** Lines with samples so far. They are only counted once the response is watched. */
+  lines = 0
+  /** Why the response was given up; '' if it was not. */
+  error = ''
+
+  constructor(memory: ScrapeMemory, body: BodyBuffer, options: WatchOptions) {
+    this.#memory = memory
+    this.#body = body
+    this.#options = options
+  }
+
+  get isWatched(): boolean {
+    return this.#heldBytes > 0
+  }
+
+  /** The number of series that may be read into objects. */
+  get keyedSeriesMax(): number {
+    return this.isWatched ? (this.#memory.bytesMax - this.#heldBytes) / cost.keyedSeries : Infinity
+  }
+
+  /** Whether to read on. @param bytes the size so far, which is that of the compressed body until decompression begins. */
+  readonly accepts = (bytes: number): boolean => {
+    const { provenBytes, sampleLimit } = this.#options
+    if (bytes <= Math.max(unwatchedBytes, provenBytes * 1.25)) return true
+    const memory = this.#memory
+    memory.watchedBytes += bytes - this.#heldBytes
+    this.#heldBytes = bytes
+    this.#countLines()
+    // Twice the limit, because repeated series and start times have lines, but are no samples
+    if (sampleLimit > 0 && this.lines > sampleLimit * 2) this.error = sampleLimitError
+    // Large responses are parsed one after the other, so the others only take their own size
+    else if (bytes * cost.byte + this.lines * cost.line + memory.watchedBytes - bytes > memory.bytesMax) this.error = this.#memoryError()
+    return this.error === ''
+  }
+
+  #countLines(): void {
+    const bytes = this.#body.view()
+    if (!isText(bytes)) return
+    // The buffer begins again after a redirect
+    if (bytes.length < this.#countedUntil) this.#countedUntil = this.lines = 0
+    let at = this.#countedUntil
+    for (let end = bytes.indexOf(lineFeed, at); end >= 0; at = end + 1, end = bytes.indexOf(lineFeed, at))
+      if (end > at && bytes[at] !== hash) this.lines++
+    this.#countedUntil = at
+  }
+
+  #memoryError(): string {
+    const source = this.lines === 0 ? null : sourceOf(sampleOfSeries(this.#body.view()))
+    const read = `${Math.round(this.#heldBytes / 2 ** 20)} MiB${this.lines === 0 ? '' : ` with ${this.lines.toLocaleString('en-US')} series`}`
+    return `the response is too large for the memory limit: stopped after ${read}${source === null ? '' : `; ${sourceText(source)}`}`
+  }
+
+  end(): void {
+    this.#memory.watchedBytes -= this.#heldBytes
+    this.#heldBytes = 0
+  }
+}
+
+/** Protobuf has control characters from its first family on. */
+function isText(bytes: Uint8Array): boolean {
+  return bytes.subarray(0, 1024).every((byte) => byte >= 32 || byte === 9 || byte === lineFeed || byte === 13)
+}
+
+/** The labels of lines that are spread evenly over a text. */
+function sampleOfSeries(bytes: Uint8Array): Labels[] {
+  const reader = new LineReader('text')
+  const sample: Labels[] = []
+  for (let i = 0; i < sampleLength; i++) {
+    const from = bytes.indexOf(lineFeed, Math.floor((bytes.length * i) / sampleLength)) + 1
+    const line = bytes.slice(from, from === 0 ? 0 : bytes.indexOf(lineFeed, from) + 1)
+    reader.open(line, line.length)
+    if (reader.next() === entry.series) sample.push(readLabels(reader, 'unknown', null))
+  }
+  return sample
+}

@@ -1,0 +1,53 @@
+// What a target remembers about limits between its scrapes: the size of response that has worked, and which limit refuses its new series.
+import { refusedRetryMs, type AppendResult } from '../model/appender.ts'
+import { causeText } from '../model/series-limits.ts'
+import type { BodyBuffer } from '../ports/body-buffer.ts'
+import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
+
+export class TargetLimits {
+  readonly #memory: ScrapeMemory
+  #provenBytes = 0
+  #refusedSeries = 0
+  #retryMs = Infinity
+  /** Why series of the last scrape were refused; '' if none were. */
+  refusal = ''
+
+  constructor(memory: ScrapeMemory) {
+    this.#memory = memory
+  }
+
+  watch(body: BodyBuffer, sampleLimit: number): BodyWatch {
+    const watch = new BodyWatch(this.#memory, body, { provenBytes: this.#provenBytes, sampleLimit })
+    body.accepts = watch.accepts
+    return watch
+  }
+
+  /** Takes the result of a scrape's append. @param watchedBytes the size of a watched response that was read successfully, or 0. */
+  appended({ overLimit, firstOverLimit, pending }: AppendResult, watchedBytes: number, nowMs: number): void {
+    if (firstOverLimit) {
+      this.refusal = causeText(firstOverLimit.cause)
+      this.#retryMs = Math.min(this.#retryMs, nowMs + refusedRetryMs)
+      this.#setRefused(overLimit)
+    } else if (!pending) {
+      this.refusal = ''
+      this.forget()
+      // Only a watched size counts, so that the allowance for growth is not granted again and again
+      if (watchedBytes > 0) this.#provenBytes = watchedBytes
+    }
+  }
+
+  /** Whether the refused series are to be forgotten now, so that the next scrape announces them again. */
+  shouldForget(nowMs: number): boolean {
+    return this.#refusedSeries > 0 && (nowMs >= this.#retryMs || this.#memory.remembersTooMany)
+  }
+
+  forget(): void {
+    this.#retryMs = Infinity
+    this.#setRefused(0)
+  }
+
+  #setRefused(series: number): void {
+    this.#memory.refusedSeries += series - this.#refusedSeries
+    this.#refusedSeries = series
+  }
+}

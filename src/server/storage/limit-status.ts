@@ -1,0 +1,72 @@
+// The series limits of a storage as the API and the metrics show them.
+import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
+import { byMemory, byTotal, causeText, noSeriesLimits } from '../../model/series-limits.ts'
+import { reserveFrom } from '../../tsdb/head/memory-account.ts'
+import { seriesCost } from '../../tsdb/head/series-usage.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import type { LimitRefusal, LimitsResponse, LimitUse } from '../../../protocols/http/limit-responses.ts'
+import type { Storage } from './storage.ts'
+
+const limitsShownMax = 100
+
+export async function limitStatus({ workers, appender, settings, shards }: Storage, budget: MemoryBudget): Promise<LimitsResponse> {
+  const { seriesLimits = noSeriesLimits } = settings
+  const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
+  const total = (field: 'shards' | 'series' | 'bytes' | 'active'): number => usages.reduce((sum, usage) => sum + usage[field], 0)
+  // A node of a hive has only some shards, which stand for all
+  const whole = (own: number): number => Math.round((own * shards) / Math.max(1, total('shards')))
+  const groups = Map.groupBy(
+    usages.flatMap((usage) => usage.groups),
+    ({ by, value }) => `${by}\0${value}`,
+  )
+  const limits = Array.from(groups.values(), (parts): LimitUse => {
+    const { by, value, limit } = parts[0]!
+    const enforced = seriesLimits.labels.some((one) => one.by === by && one.isEnforced)
+    return { by, value, limit, used: whole(parts.reduce((sum, { used }) => sum + used, 0)), enforced }
+  })
+  if (seriesLimits.seriesMax > 0)
+    limits.push({ by: byTotal, value: '', limit: seriesLimits.seriesMax, used: whole(total('active')), enforced: true })
+  const headBytesMax = appender.limits.current()?.headBytesMax ?? Infinity
+  if (headBytesMax < Infinity) {
+    // The number of series that would fit if all were like the present ones
+    const seriesBytes = total('series') === 0 ? seriesCost.series : total('bytes') / total('series')
+    const limit = Math.round((headBytesMax * reserveFrom * shards) / seriesBytes)
+    limits.push({ by: byMemory, value: '', limit, used: whole(total('series')), enforced: true })
+  }
+  limits.sort((a, b) => b.used / b.limit - a.used / a.limit)
+  const refusals = appender.limits.refusals().map(({ cause, samples, lastMs }): LimitRefusal => {
+    const { by, value, source } = cause
+    return { by, value, samples, lastMs, message: causeText(cause), metric: source?.metric ?? '', label: source?.label ?? '' }
+  })
+  return {
+    memory: budget.limitBytes === Infinity ? null : { ...budget, headUsedBytes: total('bytes') },
+    limits: limits.filter(({ by }, i) => i < limitsShownMax || by === byTotal || by === byMemory),
+    refusals: refusals.sort((a, b) => b.lastMs - a.lastMs),
+  }
+}
+
+export function limitMetrics({ limits, refusals }: LimitsResponse): MetricFamily[] {
+  const samples = <T extends LimitUse | LimitRefusal>(groups: readonly T[], number: (group: T) => number): MetricFamily['samples'] =>
+    groups.map((group) => ({ suffix: '', labels: ['by', group.by, 'value', group.value], value: number(group) }))
+  return [
+    {
+      name: 'promhive_series_limit',
+      help: 'Number of series from which on new ones are refused, for the fullest groups.',
+      kind: 'gauge',
+      samples: samples(limits, ({ limit }) => limit),
+    },
+    {
+      name: 'promhive_series_limit_used',
+      help: 'Number of series that count for a limit.',
+      kind: 'gauge',
+      samples: samples(limits, ({ used }) => used),
+    },
+    {
+      name: 'promhive_series_limit_refused_samples_total',
+      help: 'Samples that were not stored, because a limit refused their series.',
+      kind: 'counter',
+      samples: samples(refusals, (refusal) => refusal.samples),
+    },
+  ]
+}

@@ -1,0 +1,85 @@
+// Lets a server start whose heads do not fit into its memory, because its limit was lowered or because a release without series limits
+// wrote them. One shard after the other is opened in a thread of its own, which writes series to blocks, saves a snapshot without them,
+// and ends.
+// These are the steps of a running shard, so a crash at any point loses nothing.
+//
+// A replica in a hive can only give up series that have ended: other nodes have refs to the rest, and its log is not read here.
+import type { Logger } from '../../base/logger.ts'
+import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { reserveFrom } from '../../tsdb/head/memory-account.ts'
+import { seriesCost } from '../../tsdb/head/series-usage.ts'
+import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { snapshotSizes } from '../../../actors/storage-shard/shared/shard-files.ts'
+
+export type OversizedHeadsDependencies = Readonly<{
+  disk: Disk
+  logger: Logger
+  dataDirectory: string
+  memory: MemoryBudget
+  shards: readonly number[]
+  /** Creates one worker that has only this shard. */
+  workerOf: (shard: number) => StorageWorkers
+}>
+
+/** The memory of a series with few labels, none of which is its own. */
+const smallSeriesBytes = seriesCost.series + 5 * seriesCost.label
+
+export class OversizedHeads {
+  readonly #deps: OversizedHeadsDependencies
+  /** Heads up to this size are loaded. It is more than their share, so that a server that has fitted before keeps its series. */
+  readonly bytesMax: number
+
+  constructor(deps: OversizedHeadsDependencies) {
+    this.#deps = deps
+    this.bytesMax = deps.memory.headBytes + deps.memory.scrapeBytes + deps.memory.queryBytes
+  }
+
+  /** Whether the snapshots alone have too many series. */
+  areInSnapshots(): boolean {
+    const { disk, dataDirectory, shards } = this.#deps
+    return this.bytesMax < Infinity && snapshotSizes(disk, dataDirectory, shards).series * smallSeriesBytes > this.bytesMax
+  }
+
+  /** @param log null in a hive. */
+  async shrink(log: ReadableLog | null): Promise<void> {
+    const { logger, memory, shards, workerOf } = this.#deps
+    logger.warn(
+      { limit_bytes: memory.limitBytes },
+      'The heads do not fit into the memory limit: series are written to blocks, shard by shard',
+    )
+    const request = { bytesMax: (memory.headBytes * reserveFrom) / shards.length, isAlone: log !== null }
+    let leftBytes = 0
+    for (const shard of shards) {
+      const worker = workerOf(shard)
+      try {
+        await worker.start(Promise.resolve(withoutTrimming(log)))
+        const { series, bytes } = await worker.requestOwner(shard, operations.shrinkHead, { shard, ...request })
+        leftBytes += bytes
+        logger.info({ shard, series }, 'Series are written to blocks')
+      } finally {
+        await worker.stop()
+      }
+    }
+    if (leftBytes > this.bytesMax)
+      logger.error(
+        { head_bytes: leftBytes, limit_bytes: memory.limitBytes },
+        'The heads still do not fit: if this process is killed, give it more memory until their series have ended and are in blocks',
+      )
+  }
+}
+
+/** Remote write may still need the records. Without a log, the shard has only its snapshot. */
+function withoutTrimming(log: ReadableLog | null): ReadableLog {
+  return {
+    first: (shard) => log?.first(shard) ?? 1,
+    end: (shard) => log?.end(shard) ?? 0,
+    async *read(shard, from) {
+      if (log !== null) yield* log.read(shard, from)
+    },
+    follow: (...reader) => log?.follow(...reader) ?? (() => {}),
+    trim: () => Promise.resolve(),
+    close: () => Promise.resolve(),
+  }
+}

@@ -1,0 +1,43 @@
+// Deletes samples from the head by rewriting the others, so that queries need not filter.
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatchers } from '../../model/matching.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import type { Head } from './head.ts'
+import { readInOrder } from './read.ts'
+import { selectSeries } from './select.ts'
+
+type Deletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
+
+/** Returns the number of series that were rewritten. */
+export function deleteSamples(head: Head, shard: number, deletion: Deletion): number {
+  head.views.beforeRemoval()
+  const mine = new Uint8Array(shard + 1)
+  mine[shard] = 1
+  const kept = new SampleColumns()
+  let changed = 0
+  for (const series of selectSeries(head, compileMatchers(deletion.matchers), mine).slice()) {
+    head.outOfOrder.delete(series, deletion.startMs, deletion.endMs)
+    kept.clear()
+    readInOrder(head, series, -Infinity, Infinity, kept)
+    let touched = false
+    for (let i = 0; i < kept.length && !touched; i++) touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
+    if (!touched) continue
+    changed++
+    const last = head.xor.times[series]!
+    head.clearSamples(series)
+    for (let i = 0; i < kept.length; i++) {
+      const time = kept.times[i]!
+      if (time >= deletion.startMs && time <= deletion.endMs) continue
+      const histogram = kept.histograms?.[i] ?? null
+      if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
+      else head.append(series, kept.times, kept.bits, i, true)
+    }
+    // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open chunk ends at an
+    // earlier one, so it is closed
+    if (head.xor.times[series] !== last) {
+      head.closeChunk(series)
+      head.xor.times[series] = last
+    }
+  }
+  return changed
+}

@@ -1,0 +1,112 @@
+// Keeps the series of one shard within their memory. Below nine tenths of it, all new series are admitted. The last tenth is a reserve, of
+// which each job may take only a part of what is left, so the job that grows fastest is refused first, and others can still add a target.
+//
+// An exact figure takes a pass over the head. So new series are added with their highest possible cost, and the pass is made only when this
+// upper bound reaches the reserve. When that happens is part of the state, which follows from the log alone and is kept in snapshots.
+import { seriesCost, type SeriesUsage } from './series-usage.ts'
+
+export type MemoryState = Readonly<{
+  bytes: number
+  unsureBytes: number
+  leavingBytes: number
+  bytesMax: number
+  growth: readonly (readonly [job: string | null, growth: Growth])[]
+}>
+type Growth = Readonly<{ bytes: number; wasRefused: boolean }>
+
+/** The part of the memory from which on growth is limited. */
+export const reserveFrom = 0.9
+/** Within the reserve, the upper bound may be too high by this part of the memory. */
+const unsureMax = 0.01
+
+export class MemoryAccount {
+  readonly #usage: SeriesUsage
+  /** An upper bound for the memory of the kept series, and by how much it may be too high. */
+  #bytes: number
+  #unsureBytes: number
+  /** The memory of series that have just ceased to count, and stay in the head until their block is written. */
+  #leavingBytes: number
+  /** What each job has taken of the reserve. Jobs with hardly any series share the key null, so inventing jobs gains nothing. */
+  readonly #growth: Map<string | null, Growth>
+  /** The limit of the newest record. */
+  bytesMax: number
+
+  constructor(usage: SeriesUsage, state: MemoryState | null) {
+    this.#usage = usage
+    this.#bytes = state?.bytes ?? usage.keptBytes()
+    this.#unsureBytes = state?.unsureBytes ?? 0
+    this.#leavingBytes = state?.leavingBytes ?? 0
+    this.#growth = new Map(state?.growth)
+    this.bytesMax = state?.bytesMax ?? Infinity
+  }
+
+  state(): MemoryState {
+    const { bytesMax } = this
+    return { bytes: this.#bytes, unsureBytes: this.#unsureBytes, leavingBytes: this.#leavingBytes, bytesMax, growth: [...this.#growth] }
+  }
+
+  /** A lower bound for the memory in use. */
+  get bytesAtLeast(): number {
+    return Math.max(0, this.#bytes - this.#unsureBytes)
+  }
+
+  /** Whether new series may soon need the memory of a window that is not cut yet. */
+  get awaitsCut(): boolean {
+    return this.#leavingBytes > 0 && this.#freeBytes < this.bytesMax / 2
+  }
+
+  get #freeBytes(): number {
+    return this.bytesMax - this.#bytes - this.#leavingBytes
+  }
+
+  /** Whether the reserve is reached, so that `admits` must be asked. */
+  reachesReserve(): boolean {
+    const reserveBytes = this.bytesMax * (1 - reserveFrom)
+    if (!(this.#freeBytes < reserveBytes)) return false
+    if (this.#unsureBytes > this.bytesMax * unsureMax) this.#recount()
+    return this.#freeBytes < reserveBytes
+  }
+
+  /** Decides whether a job may take more of the reserve. */
+  admits(job: string | null, bytes: number): boolean {
+    const before = this.#growth.get(job) ?? { bytes: 0, wasRefused: false }
+    // Growth is the sum of highest possible costs, about twice the real ones, so a job gets about half of what was left
+    const isAdmitted = before.bytes + bytes <= 2 * this.#freeBytes
+    if (isAdmitted) this.#growth.set(job, { ...before, bytes: before.bytes + bytes })
+    else if (!before.wasRefused && before.bytes > 0) this.#growth.set(job, { ...before, wasRefused: true })
+    return isAdmitted
+  }
+
+  add(bytesAtMost: number): void {
+    this.#bytes += bytesAtMost
+    this.#unsureBytes += bytesAtMost
+  }
+
+  /** Notes that a series has ceased to count; without a number, that any may have. */
+  remove(series = Infinity): void {
+    this.#unsureBytes += series * seriesCost.series
+  }
+
+  /** Called every few minutes. A job's growth fades, unless the job still brings series that are refused. */
+  age(): void {
+    this.#leavingBytes = 0
+    for (const [job, { bytes, wasRefused }] of this.#growth) {
+      if (bytes < seriesCost.series) this.#growth.delete(job)
+      else this.#growth.set(job, { bytes: wasRefused ? bytes : bytes / 2, wasRefused: false })
+    }
+  }
+
+  /** Runs `advance`, after which the series of the oldest window no longer count. Their memory stays taken until the next `age`. */
+  passWindow(advance: () => void): void {
+    const before = this.#usage.keptBytes()
+    advance()
+    this.#recount()
+    this.#leavingBytes = Math.max(0, before - this.#bytes)
+  }
+
+  #recount(): void {
+    this.#bytes = this.#usage.keptBytes()
+    this.#unsureBytes = 0
+    if (this.#bytes < this.bytesMax / 2) this.#growth.clear()
+  }
+}

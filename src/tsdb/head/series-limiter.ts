@@ -1,0 +1,225 @@
+// Decides which new series one shard admits. A series that counts already (series-usage.ts) is never refused. The limits come with the
+// record that announces a series, so all replicas and every replay refuse the same ones, whatever files and memory their nodes have.
+import { growTo } from '../../base/grow-column.ts'
+import { decodeLabels, labelEnd } from '../../model/label-bytes.ts'
+import type { Labels } from '../../model/labels.ts'
+import { byMemory, byTotal, CauseTable, forgottenCause, shardShare, sourceOf } from '../../model/series-limits.ts'
+import type { LimitCause, ShardLimits } from '../../model/series-limits.ts'
+import { nextCapacity } from './columns.ts'
+import type { Head } from './head.ts'
+import { MemoryAccount, type MemoryState } from './memory-account.ts'
+import { seriesCost, SeriesUsage } from './series-usage.ts'
+
+/** What a snapshot keeps. `refused` has the refused refs of each publisher. */
+export type LimiterState = Readonly<{
+  staleCutMs: number
+  memory: MemoryState | null
+  refused: readonly (readonly [publisher: number, refs: Uint32Array])[]
+}>
+
+/** A limit of a label. No value's share is below `shareMin`. */
+type Rule = Readonly<{ by: string; seriesMax: number; except: ReadonlyMap<string, number>; shareMin: number }>
+/** A limit that has refused series, with the labels of some recent ones. */
+type Refusing = { seriesMax: number; series: number; readonly by: string; readonly value: string; readonly sample: Labels[] }
+
+/** A job with fewer series in the shard has no part of the memory's reserve for itself. */
+const ownGrowthFrom = 10
+const sampleLength = 32
+const sampleEvery = 61
+const shownValueLengthMax = 200
+/** Series without samples are removed from the head when they take this part of the memory. */
+const unusedMax = 0.03
+/** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
+const forgotten = 0xffffffff
+const jobName = [3, 106, 111, 98]
+
+export class SeriesLimiter {
+  readonly usage: SeriesUsage
+  readonly #head: Head
+  /** Null unless the newest announcements came with a limit of memory. */
+  #memory: MemoryAccount | null = null
+  #limits: ShardLimits | null = null
+  #rules: readonly Rule[] = []
+  /** By publisher, then by ref: the number of the cause for which the series was refused, or 0. */
+  readonly #refused = new Map<number, Uint32Array>()
+  readonly #causes = new CauseTable<Refusing>()
+  /** The label pairs of the series that is being judged; −1 for those that the head lacks. */
+  readonly #pairs: number[] = []
+  /** About how many series have lost their last ref or sample, and are in the head for nothing. It differs between replicas. */
+  unused = 0
+
+  constructor(head: Head, shard: number) {
+    this.#head = head
+    this.usage = new SeriesUsage(head, shard)
+  }
+
+  /** Must be called before the announcements of each record. */
+  begin(limits: ShardLimits | null): void {
+    this.#limits = limits
+    this.#rules = (limits?.labels ?? []).map(({ by, seriesMax, except }) => {
+      const lowest = except.reduce((least, [, its]) => Math.min(least, its || Infinity), seriesMax || Infinity)
+      return { by, seriesMax, except: new Map(except), shareMin: shardShare(lowest, limits!.shards) }
+    })
+    if (limits === null || limits.headBytesMax === Infinity) this.#memory = null
+    else (this.#memory ??= new MemoryAccount(this.usage, null)).bytesMax = limits.headBytesMax
+  }
+
+  /** Decides on an announced series with the canonical label bytes[from, to). A refusal lasts until the ref is announced again. */
+  admits(publisher: number, ref: number, bytes: Uint8Array, from: number, to: number, isExempt: boolean): boolean {
+    const cause = isExempt || this.#limits === null ? 0 : this.#judge(this.#limits, bytes, from, to)
+    this.#mark(publisher, ref, cause)
+    return cause === 0
+  }
+
+  #judge({ seriesMax, shards }: ShardLimits, bytes: Uint8Array, from: number, to: number): number {
+    const isInReserve = this.#memory?.reachesReserve() ?? false
+    if (!isInReserve && seriesMax === 0 && this.#rules.length === 0) return 0
+    const { usage } = this
+    const { pairs, postings, live } = this.#head
+    const known = this.#head.find(bytes, from, to, this.#pairs)
+    if (known >= 0 && usage.isActive(known)) return 0
+    for (const rule of this.#rules) {
+      const pair = this.#pairNamed(rule.by)
+      // The head has at least the series that count, so most groups need not be counted
+      if (pair < 0 || postings.count(pair) < rule.shareMin) continue
+      const limit = rule.except.get(pairs.value(pair)) ?? rule.seriesMax
+      if (usage.count(pair) >= shardShare(limit, shards)) return this.#refuse(rule.by, pairs.value(pair), limit, bytes.subarray(from, to))
+    }
+    const share = shardShare(seriesMax, shards)
+    if (live >= share && usage.count() >= share) return this.#refuse(byTotal, '', seriesMax, bytes.subarray(from, to))
+    if (!isInReserve || (known >= 0 && usage.isKept(known))) return 0
+    const job = this.#job(bytes, from, to)
+    if (this.#memory!.admits(job, SeriesUsage.bytesAtMost(this.#pairs.length, to - from))) return 0
+    return this.#refuse(byMemory, job ?? '', 0, bytes.subarray(from, to))
+  }
+
+  #pairNamed(name: string): number {
+    const { pairs } = this.#head
+    const id = pairs.findName(name)
+    for (const pair of this.#pairs) if (pair >= 0 && pairs.nameId(pair) === id) return pair
+    return -1
+  }
+
+  /** The job of the series that is being judged: '' if it has none, null if the job has hardly any series. */
+  #job(bytes: Uint8Array, from: number, to: number): string | null {
+    const pair = this.#pairNamed('job')
+    if (pair >= 0) return this.usage.count(pair) >= ownGrowthFrom ? this.#head.pairs.value(pair) : null
+    for (let at = from; at < to; at = labelEnd(bytes, at)) if (jobName.every((byte, i) => bytes[at + i] === byte)) return null
+    return ''
+  }
+
+  #refuse(by: string, value: string, seriesMax: number, labels: Uint8Array): number {
+    const id = this.#causes.idOf(by, value, () => ({ by, value: value.slice(0, shownValueLengthMax), seriesMax, series: 0, sample: [] }))
+    const refusing = this.#causes.get(id)!
+    const n = refusing.series++
+    refusing.seriesMax = seriesMax
+    if (n < sampleLength || n % sampleEvery === 0)
+      refusing.sample[n % sampleLength] = decodeLabels(labels).map((text) => text.slice(0, shownValueLengthMax))
+    return id
+  }
+
+  #mark(publisher: number, ref: number, cause: number): void {
+    let column = this.#refused.get(publisher)
+    if (column === undefined || ref >= column.length) {
+      if (cause === 0) return
+      this.#refused.set(publisher, (column = growTo(column ?? new Uint32Array(0), nextCapacity(column?.length ?? 0, ref + 1))))
+    }
+    column[ref] = cause
+  }
+
+  /** The number of the cause for which a ref was refused; 0 if it was not. */
+  refusalOf(publisher: number, ref: number): number {
+    return this.#refused.get(publisher)?.[ref] ?? 0
+  }
+
+  cause(id: number): LimitCause {
+    const refusing = this.#causes.get(id)
+    if (refusing === undefined) return forgottenCause
+    const { by, value, seriesMax, sample } = refusing
+    return { by, value, seriesMax, source: sourceOf(sample) }
+  }
+
+  /** Adds a ref to a series. @param labelBytes the length of its canonical label bytes. */
+  hold(series: number, labelBytes: number): void {
+    const { usage } = this
+    const { holders, labelLists } = this.#head
+    if (!usage.isActive(series)) usage.change(series, 1)
+    if (!usage.isKept(series)) this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
+    holders[series]!++
+  }
+
+  /** Removes a ref to a series. */
+  release(series: number): void {
+    const { usage } = this
+    this.#head.holders[series]!--
+    if (usage.isActive(series)) return
+    usage.change(series, -1)
+    if (usage.isKept(series)) return
+    this.#memory?.remove(1)
+    this.unused++
+  }
+
+  /** Removes all refs of a publisher. @param refs by ref: the series + 1, or 0. */
+  releaseAll(publisher: number, refs: Uint32Array): void {
+    for (const entry of refs) if (entry > 0) this.release(entry - 1)
+    this.#refused.delete(publisher)
+  }
+
+  /** Must be called before a native histogram is appended, because such a series takes much more memory. */
+  beforeHistogram(series: number): void {
+    if (!this.usage.hasKeptSample(series)) this.#memory?.add(seriesCost.histogram)
+  }
+
+  /** Must be called after each record, with the time of the shard's newest sample. */
+  advance(maxTimeMs: number): void {
+    const { usage } = this
+    if (this.#memory !== null && usage.keptFrom(maxTimeMs) > usage.keptFromMs) this.#memory.passWindow(() => usage.advance(maxTimeMs))
+    else if (usage.advance(maxTimeMs)) this.#memory?.age()
+  }
+
+  /** Must be called when samples were deleted or moved, so that any series may have ceased to count. */
+  samplesRemoved(series: number): void {
+    this.usage.forgetCounts()
+    this.#memory?.remove()
+    this.unused += series
+  }
+
+  /** Makes the series that have ended by this time cease to count, because they are written to blocks. −Infinity undoes this. */
+  cutStaleSeries(maxTimeMs: number): void {
+    this.usage.staleCutMs = maxTimeMs
+    this.samplesRemoved(0)
+  }
+
+  /** Whether the oldest window should be cut as early as possible. */
+  get awaitsCut(): boolean {
+    return this.#memory?.awaitsCut ?? false
+  }
+
+  /** Whether series without samples, such as those of failed scrapes, take too much memory to wait for the next cut. */
+  get hasManyUnused(): boolean {
+    return this.unused * seriesCost.series > (this.#memory?.bytesMax ?? Infinity) * unusedMax
+  }
+
+  /** A lower bound for the memory that counts for the limit. */
+  get bytesAtLeast(): number {
+    return this.#memory?.bytesAtLeast ?? 0
+  }
+
+  /** Null if there is nothing to keep. */
+  state(): LimiterState | null {
+    const { staleCutMs } = this.usage
+    if (this.#memory === null && this.#refused.size === 0 && staleCutMs === -Infinity) return null
+    const refused = Array.from(this.#refused, ([publisher, column]) => {
+      return [publisher, column.map((_, ref) => ref).filter((ref) => column[ref] !== 0)] as const
+    })
+    return { staleCutMs, memory: this.#memory?.state() ?? null, refused }
+  }
+
+  restore(state: LimiterState | undefined, maxTimeMs: number): void {
+    this.usage.advance(maxTimeMs)
+    if (state === undefined) return
+    this.usage.staleCutMs = state.staleCutMs
+    this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)
+    for (const [publisher, refs] of state.refused) for (const ref of refs) this.#mark(publisher, ref, forgotten)
+  }
+}

@@ -1,0 +1,133 @@
+// Counts the series of one shard for its limits. Replicas cut their heads at different moments, so being in the head does not make a series
+// count. It counts while a publisher has a ref to it, or while its newest sample is recent, judged by the shard's newest sample:
+//
+//   ───────────────┬───────────────────────────┬──────────────┤ newest sample of the shard
+//    may be cut     keptFromMs: takes memory    activeFromMs: counts for the limits of labels
+//
+// No series that counts is ever removed from the head, so all counts follow from the log alone.
+import type { Head } from './head.ts'
+
+/** The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts. */
+export const seriesCost = { series: 320, label: 9, pair: 60, histogram: 1_500 } as const
+
+/** A series counts for this long after its last sample, or for half of a block's window if that is shorter. */
+const activeMsMax = 3_600_000
+/** The times from which series count advance in steps of this part of that time. */
+const steps = 12
+/** Shorter posting lists are counted again each time. */
+const cachedFrom = 64
+const all = -1
+
+/** An estimate of the memory that all series of a head take. Unlike `SeriesUsage.keptBytes`, it needs no pass over them. */
+export function headBytes({ live, pairs, labelLists, histogramSeries }: Head): number {
+  const { series, label, pair, histogram } = seriesCost
+  return live * series + labelLists.total * label + pairs.size * pair + pairs.textBytes + histogramSeries * histogram
+}
+
+export class SeriesUsage {
+  readonly #head: Head
+  readonly #shard: number
+  #step = -Infinity
+  #activeFromMs = -Infinity
+  keptFromMs = -Infinity
+  /** Stale series up to this time were ordered to be written to blocks. */
+  staleCutMs = -Infinity
+  /** The numbers of active series that have been asked for, by label pair. */
+  readonly #counts = new Map<number, number>()
+
+  constructor(head: Head, shard: number) {
+    this.#head = head
+    this.#shard = shard
+  }
+
+  /** Follows the time of the shard's newest sample. Returns whether other series count now. */
+  advance(maxTimeMs: number): boolean {
+    const { chunkRangeMs } = this.#head.options
+    const activeMs = Math.min(activeMsMax, chunkRangeMs / 2)
+    const step = Math.floor((maxTimeMs * steps) / activeMs)
+    const keptFromMs = this.keptFrom(maxTimeMs)
+    if (step === this.#step && keptFromMs === this.keptFromMs) return false
+    this.#step = step
+    this.keptFromMs = keptFromMs
+    this.#activeFromMs = Math.max(keptFromMs, (step * activeMs) / steps - activeMs)
+    this.forgetCounts()
+    return true
+  }
+
+  /** The start of the oldest window that no replica can have cut. */
+  keptFrom(maxTimeMs: number): number {
+    const { chunkRangeMs } = this.#head.options
+    return Math.floor((maxTimeMs - chunkRangeMs / 2) / chunkRangeMs) * chunkRangeMs
+  }
+
+  isActive(series: number): boolean {
+    return this.#head.holders[series]! > 0 || this.#hasSampleFrom(series, this.#activeFromMs)
+  }
+
+  isKept(series: number): boolean {
+    return this.#head.holders[series]! > 0 || this.hasKeptSample(series)
+  }
+
+  hasKeptSample(series: number): boolean {
+    return this.#hasSampleFrom(series, this.keptFromMs)
+  }
+
+  #hasSampleFrom(series: number, fromMs: number): boolean {
+    const newestMs = this.#head.newestTime(series)
+    return newestMs >= fromMs && newestMs > -Infinity && !(newestMs <= this.staleCutMs && this.#head.isStaleSeries(series))
+  }
+
+  /** The number of active series with a label pair, or of all. */
+  count(pair = all): number {
+    const known = this.#counts.get(pair)
+    if (known !== undefined) return known
+    const { alive, shards, postings, count: end } = this.#head
+    const list = pair === all ? null : postings.list(pair)
+    let count = 0
+    for (let i = 0, length = list?.length ?? end; i < length; i++) {
+      const series = list === null ? i : list[i]!
+      if (shards[series] === this.#shard && alive[series] === 1 && this.isActive(series)) count++
+    }
+    if (list === null || list.length >= cachedFrom) this.#counts.set(pair, count)
+    return count
+  }
+
+  /** Must be called when a series becomes active (1) or ceases to be (−1) through a ref. */
+  change(series: number, by: 1 | -1): void {
+    const counts = this.#counts
+    if (counts.size === 0) return
+    if (counts.has(all)) counts.set(all, counts.get(all)! + by)
+    for (const pair of this.#head.pairsOf(series)) if (counts.has(pair)) counts.set(pair, counts.get(pair)! + by)
+  }
+
+  /** Must be called when series cease to be active in any other way. */
+  forgetCounts(): void {
+    this.#counts.clear()
+  }
+
+  /** The memory of the kept series, with each label pair counted once. Takes a pass over the head. */
+  keptBytes(): number {
+    const head = this.#head
+    const { alive, shards, labelLists, pairs, count } = head
+    const seen = new Uint8Array(pairs.count)
+    let bytes = 0
+    for (let series = 0; series < count; series++) {
+      if (shards[series] !== this.#shard || alive[series] === 0 || !this.isKept(series)) continue
+      const page = labelLists.page(series)
+      const start = labelLists.start(series)
+      bytes += seriesCost.series + page[start]! * seriesCost.label
+      if (head.isHistogram(series) && this.hasKeptSample(series)) bytes += seriesCost.histogram
+      for (let at = start + page[start]!; at > start; at--) {
+        const pair = page[at]!
+        if (seen[pair] === 0) bytes += seriesCost.pair + pairs.bytesOf(pair)
+        seen[pair] = 1
+      }
+    }
+    return bytes
+  }
+
+  /** The most that a series can add to `keptBytes` before its first sample: as if no other series had any of its labels. */
+  static bytesAtMost(labels: number, labelBytes: number): number {
+    return seriesCost.series + labels * (seriesCost.label + seriesCost.pair) + labelBytes
+  }
+}

@@ -1,0 +1,90 @@
+// How a target treats series that a limit has refused, and responses that are too large for the memory.
+import { expect, it } from 'vitest'
+import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { memoryBudget } from '../../../src/base/memory-budget.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { labelValue } from '../../../src/model/labels.ts'
+import { BodyMemory } from '../../../src/ports/body-buffer.ts'
+import { compileRelabel } from '../../../src/relabel/relabel.ts'
+import { BufferPool } from '../../../src/scrape/buffers.ts'
+import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
+import { ScrapeMemory } from '../../../src/scrape/scrape-memory.ts'
+import { jobSupplies, TargetScrape } from '../../../src/scrape/target-scrape.ts'
+import { populateTarget } from '../../../src/scrape/target.ts'
+import { defaultScrapeFeatures, defaultScrapeOptions } from '../../support/default-options.ts'
+import { MemoryAppender } from '../../support/memory-appender.ts'
+
+function rigOf({ features = {}, options = {}, memory = new ScrapeMemory() }) {
+  const rig = { nowMs: 0, body: '', refusedIds: new Set(), appender: new MemoryAppender(), scrape: null }
+  const { appender } = rig
+  appender.isRefused = (handle) => rig.refusedIds.has(labelValue(appender.open_.get(handle), 'id'))
+  appender.answer = ({ handles }) => {
+    const refused = handles.filter(appender.isRefused)
+    const cause = { by: 'job', value: 'j', seriesMax: 1, source: null }
+    return { overLimit: refused.length, firstOverLimit: refused.length === 0 ? null : { handle: refused[0], cause } }
+  }
+  const clock = { nowMs: () => rig.nowMs, monotonicMs: () => rig.nowMs, sleep: async () => {} }
+  const request = async ({ into }) => {
+    const bytes = utf8Bytes(rig.body)
+    into.append(bytes, 0, bytes.length)
+    return { status: 200, headers: { 'content-type': 'text/plain' }, body: into.view() }
+  }
+  const job = jobSupplies({ ...defaultScrapeOptions, jobName: 'j', ...options }, { request }, null, silentLogger)
+  const supplies = {
+    appender,
+    clock,
+    memory,
+    metrics: scrapeMetrics(new MetricsRegistry()),
+    buffers: new BufferPool(),
+    bodies: new BodyMemory(),
+  }
+  const { target } = populateTarget(job.options, compileRelabel([]), ['__address__', 'h:1'], [])
+  const scrape = new TargetScrape({ ...supplies, features: { ...defaultScrapeFeatures, ...features }, userAgent: '' }, job, target)
+  rig.scrape = async (afterMs = 1000) => {
+    const before = appender.opened
+    await scrape.scrape((rig.nowMs += afterMs))
+    return { opened: appender.opened - before, error: scrape.lastError }
+  }
+  return rig
+}
+
+it.each([{}, { typeAndUnitLabels: true }])('refused series are opened again after a minute, and no others, with %j', async (features) => {
+  const rng = seededRng(1)
+  const rig = rigOf({ features })
+  const ids = Array.from({ length: 200 }, (_, i) => `${i * 7}`)
+  rig.body = ids.map((id, i) => `${i % 50 === 0 ? `# TYPE m${i} gauge\n` : ''}m${i - (i % 50)}{id="${id}"} ${id}\n`).join('')
+  rig.refusedIds = new Set(ids.filter(() => rng.chance(0.5)))
+  expect((await rig.scrape()).error).toBe('new series are refused, because job="j" is at its limit of 1 series')
+  const samples = () => rig.appender.batches.at(-1).slice(0, 200).map(({ series, value }) => [series, value]) // prettier-ignore
+  const first = samples()
+  expect((await rig.scrape(59_000)).opened).toBe(0)
+  expect((await rig.scrape(1000)).opened).toBe(rig.refusedIds.size)
+  expect([samples(), rig.appender.open_.size]).toEqual([first, 205])
+  rig.refusedIds.clear()
+  expect(await rig.scrape()).toEqual({ opened: 0, error: '' })
+})
+
+it('refused series are forgotten at once if they take too much memory', async () => {
+  const rig = rigOf({ memory: new ScrapeMemory({ ...memoryBudget(2 ** 30), scrapeBytes: 400 }) })
+  rig.body = 'm{id="a"} 1\nm{id="b"} 1\nm{id="c"} 1\n'
+  rig.refusedIds = new Set(['a', 'c'])
+  await rig.scrape()
+  expect(rig.appender.open_.size).toBe(6)
+})
+
+it('a large target continues when others have filled the head, but cannot grow much', async () => {
+  let headBytes = 0
+  const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6 }
+  const rig = rigOf({ memory: new ScrapeMemory(budget, () => headBytes) })
+  const errorWith = async (lines) => {
+    rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
+    return (await rig.scrape()).error
+  }
+  expect(await errorWith(165)).toMatch(/too large for the memory limit: stopped after 2 MiB with 165 series.* m, whose label id/)
+  expect(await errorWith(150)).toBe('')
+  headBytes = budget.headBytes
+  expect(await errorWith(180)).toBe('')
+  expect(await errorWith(200)).toMatch(/too large/)
+})

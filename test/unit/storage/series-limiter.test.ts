@@ -1,0 +1,152 @@
+// Replicas of one shard get the same records, but cut their heads and restart at different moments.
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
+import { labelBytes } from '../../../src/model/label-bytes.ts'
+import { shardShare, sourceOf } from '../../../src/model/series-limits.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { Head } from '../../../src/tsdb/head/head.ts'
+import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
+import { overLimit, readRefusals } from '../../../actors/storage-shard/shared/refusals.ts'
+import { FileBuffer, loadSnapshot, writeSnapshot } from '../../../actors/storage-shard/shared/shard-files.ts'
+import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+
+const chunkRangeMs = 7_200_000
+const minute = 60_000
+
+class Replica {
+  disk = simulatedDisk(seededRng(1))
+  shard = this.#open()
+  #open() {
+    const head = new Head(new ChunkStore(this.disk, () => '/d/promhive/shards/0/chunks', Infinity), { samplesPerChunk: 8, chunkRangeMs })
+    const shard = new Shard(0, head, new ExemplarRing(0), silentLogger)
+    const found = loadSnapshot(this.disk, '/d', {
+      shard: 0,
+      head,
+      log: silentLogger,
+      buffer: new FileBuffer(),
+      onDamaged: expect.unreachable,
+    })
+    head.index()
+    if (found !== null) shard.restore(found.state)
+    return shard
+  }
+  restart() {
+    finishSteps(writeSnapshot(this.disk, '/d', { ...this.shard.state(), packs: false }))
+    this.shard = this.#open()
+  }
+  cut() {
+    while (this.shard.windowPassed) finishSteps(this.shard.dropUntil(this.shard.windowStart + chunkRangeMs))
+    this.shard.dropUnused()
+  }
+  /** Returns the refs of the refused samples. */
+  apply(record, publisher = 1) {
+    const [refusals, refs] = [[], []]
+    const offset = this.shard.applied + 1
+    this.shard.apply(offset, publisher, offset, record, new Float64Array(countsLength), refusals)
+    readRefusals(Uint32Array.from(refusals), (_, reason, why) => refs.push(reason === overLimit ? why().limited.ref : `outcome ${reason}`))
+    return refs
+  }
+}
+
+const limitsOf = (more) => () => ({ seriesMax: 0, labels: [], shards: 1, headBytesMax: Infinity, exempt: new Uint8Array(0), ...more })
+
+/** Six hours of records that open and release random series. Calls `each` with the record, its time, and what it opens and releases. */
+function history(rng, limits, each) {
+  const open = new Map()
+  const builder = new WriteBatchBuilder()
+  let nextRef = 0
+  for (let timeMs = 10 * chunkRangeMs + rng.below(chunkRangeMs), step = 0; step < 180; step++, timeMs += 2 * minute) {
+    const opened = Array.from({ length: rng.below(12) }, () => [nextRef++, `j${rng.below(1 + rng.below(3))}`, `${rng.below(150)}`])
+    for (const [ref, job, id] of opened) builder.announce(ref, labelBytes(['__name__', 'm', 'id', id, 'job', job]))
+    // Some series are released without a sample, like those of a failed scrape
+    for (const [ref] of opened) open.set(ref, rng.chance(0.85))
+    const sampled = [...open].filter(([, hasSamples]) => hasSamples).map(([ref]) => ref)
+    for (const ref of sampled) builder.add(ref, timeMs, 1)
+    each(builder.encode(timeMs, 0, limitsOf(limits)), { timeMs, opened, sampled, released: [] })
+    const released = [...open.keys()].filter(() => rng.chance(0.3))
+    for (const ref of released) builder.release(ref)
+    for (const ref of released) open.delete(ref)
+    each(builder.encode(timeMs), { timeMs, opened: [], sampled: [], released })
+  }
+}
+
+it.each([1, 2, 3])('limits of labels refuse what a plain model does, seed %d', (seed) => {
+  const rng = seededRng(seed)
+  const replica = new Replica()
+  const limits = { seriesMax: 70, labels: [{ by: 'job', seriesMax: 12, except: [['j0', 40], ['j1', 0]], isEnforced: true }] } // prettier-ignore
+  const [refs, lastMs] = [new Map(), new Map()]
+  let [newestMs, refused] = [-Infinity, 0]
+  history(rng, limits, (record, { timeMs, opened, sampled, released }) => {
+    const fromMs = Math.floor(newestMs / (5 * minute)) * 5 * minute - 60 * minute
+    for (const [ref, job, id] of opened) {
+      const active = new Set([...refs.values(), ...[...lastMs].filter(([, ms]) => ms >= fromMs).map(([key]) => key)])
+      const ofJob = [...active].filter((key) => key.startsWith(job)).length
+      if (active.has(`${job} ${id}`) || (active.size < 70 && ofJob < { j0: 40, j1: Infinity, j2: 12 }[job])) refs.set(ref, `${job} ${id}`)
+    }
+    for (const ref of sampled.filter((ref) => refs.has(ref))) lastMs.set(refs.get(ref), (newestMs = timeMs))
+    const expected = sampled.filter((ref) => !refs.has(ref))
+    expect(replica.apply(record)).toEqual(expected)
+    refused += expected.length
+    for (const ref of released) refs.delete(ref)
+    if (rng.chance(0.1)) replica.cut()
+    if (rng.chance(0.02)) replica.restart()
+  })
+  expect(refused).toBeGreaterThan(100)
+})
+
+it.each([1, 2, 3])('all replicas refuse the same series for lack of memory, seed %d', (seed) => {
+  const rng = seededRng(seed)
+  const [uncut, prompt, restless] = [new Replica(), new Replica(), new Replica()]
+  let refused = 0
+  history(rng, { headBytesMax: 50_000 }, (record) => {
+    const expected = uncut.apply(record)
+    expect([prompt.apply(record), restless.apply(record)]).toEqual([expected, expected])
+    refused += expected.length
+    expect(uncut.shard.limiter.usage.keptBytes()).toBeLessThan(51_000)
+    prompt.cut()
+    if (rng.chance(0.05)) restless.cut()
+    if (rng.chance(0.05)) restless.restart()
+  })
+  expect(refused).toBeGreaterThan(100)
+  expect(prompt.shard.head.live).toBeLessThan(uncut.shard.head.live)
+})
+
+it.each([
+  ['one job', (i) => ['id', `${i}`, 'job', 'flood']],
+  ['no job', (i) => ['id', `${i}`]],
+  ['a job for each series', (i) => ['job', `flood ${i}`]],
+  ['long labels', (i) => ['id', `${i}`.padEnd(2000), 'job', 'flood']],
+])('after a flood with %s, another job can still add series', (_, labelsOf) => {
+  const replica = new Replica()
+  let ref = 0
+  const write = (count, labels) => {
+    const builder = new WriteBatchBuilder()
+    for (let i = 0; i < count; i++, ref++) {
+      builder.announce(ref, labelBytes(['__name__', 'm', ...labels(ref)]))
+      builder.add(ref, 1000, 1)
+    }
+    return replica.apply(builder.encode(1000, 0, limitsOf({ headBytesMax: 1e6 }))).length
+  }
+  const healthy = (i) => ['id', `${i}`, 'job', 'healthy']
+  expect(write(100, healthy)).toBe(0)
+  expect(write(3000, labelsOf)).toBeGreaterThan(0)
+  expect(replica.shard.limiter.usage.keptBytes()).toBeGreaterThan(0.89e6)
+  expect(write(30, healthy)).toBe(0)
+  expect(write(100, labelsOf)).toBe(100)
+  expect(write(1000, healthy)).toBeGreaterThan(0)
+  expect(replica.shard.limiter.usage.keptBytes()).toBeLessThan(1e6)
+})
+
+it('the shares of the shards allow for uneven hashing', () => {
+  expect([shardShare(100, 1), shardShare(100_000, 16) * 16, shardShare(0, 16)]).toEqual([100, 105_072, Infinity])
+})
+
+it('names the metric and the label of a flood, not the buckets of a histogram', () => {
+  const flood = Array.from({ length: 9 }, (_, i) => ['__name__', 'took_bucket', 'job', 'a', 'le', `${i}`, 'user', `${i % 3}`])
+  expect(sourceOf([['__name__', 'other'], ...flood])).toEqual({ metric: 'took_bucket', share: 0.9, label: 'user' })
+})
