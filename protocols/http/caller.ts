@@ -4,8 +4,8 @@
 export const rights = ['read', 'write', 'silence', 'admin'] as const
 export type Right = (typeof rights)[number]
 
-/** How a caller was identified. `anonymous`: the request has no credentials. */
-export type Credential = 'token' | 'password' | 'proxy' | 'anonymous'
+/** How a caller was identified. `session`: by the cookie of single sign-on. `anonymous`: the request has no credentials. */
+export type Credential = 'token' | 'password' | 'proxy' | 'session' | 'anonymous'
 
 export type CallerData = Readonly<{
   /** '' for an anonymous caller. */

@@ -1,5 +1,6 @@
 // Requests to the server of this page. Addresses are relative, so they work behind any prefix or proxy.
 import { ownPageHeader } from '../../protocols/http/own-page.ts'
+import { caller } from './caller.ts'
 import { heardTime } from './clock.ts'
 
 export class ApiFailure extends Error {
@@ -77,6 +78,14 @@ function wordsOf(answered: unknown): string {
   return typeof message === 'string' ? message : JSON.stringify(answered)
 }
 
+/**
+ * Loads the page again, which the server redirects to the login. Not right after a load, because nodes that disagree would cause a loop.
+ */
+function signInAgain(): void {
+  if (performance.now() > reloadAfterMs) location.reload()
+}
+const reloadAfterMs = 10_000
+
 /** The JSON of an answer. Throws ApiFailure if it is not JSON. */
 async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
   const isText = !response.ok && response.headers.get('content-type')?.startsWith('text/plain') === true
@@ -87,7 +96,11 @@ async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
     throw new Error(said)
   } catch {
     if (signal?.aborted === true) throw new DOMException('aborted', 'AbortError')
-    if (response.status === 401) throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
+    if (response.status === 401) {
+      if (caller?.credential !== 'session') throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
+      signInAgain()
+      throw new ApiFailure('unauthorized', 'The session has ended. Load the page again to sign in.')
+    }
     if (response.status === 503) throw new ApiFailure('starting', 'The server is starting or stopping: this page tries again.')
     if (response.ok) throw new ApiFailure('broken', 'The answer was cut off. Try again.')
     throw new ApiFailure('error', said || `The server answers ${response.status} ${response.statusText}.`)

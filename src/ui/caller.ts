@@ -2,7 +2,7 @@
 import type { CallerData, Right } from '../../protocols/http/caller.ts'
 
 /** Null if the server has no access file. */
-export const caller = JSON.parse(document.documentElement.dataset['caller'] ?? 'null') as CallerData | null
+export const caller = JSON.parse(globalThis.document?.documentElement.dataset['caller'] ?? 'null') as CallerData | null
 
 export const may = (right: Right): boolean => caller?.rights.includes(right) ?? true
 

@@ -98,6 +98,9 @@ describe.skipIf(!process.env.LONG).each(shapes)('%s', (_, count) => {
         if (wanted.data?.result.length > 0) answered++
       }
       expect(answered).toBeGreaterThan(50)
+      // a client may name any label as that of replicas
+      const [wanted, got] = await both('query', { query: 'sum(memory)', time: range.start, 'replicaLabels[]': 'tenant_id' })
+      expect(difference(wanted, got)).toBeNull()
       for (const [path, more] of [
         ['labels'],
         ['label/__name__/values'],

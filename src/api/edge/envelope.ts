@@ -13,7 +13,8 @@ export type ApiResponse = Readonly<{
   rest?: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>
   /** The memory that a query has reserved for this response. It is released when the response is closed. */
   hold?: ResponseHold | undefined
-  headers?: Readonly<Record<string, string>>
+  /** A list becomes a repeated header. */
+  headers?: Readonly<Record<string, string | readonly string[]>>
 }>
 
 export const noContent: ApiResponse = { status: 204, contentType: '', body: '' }

@@ -83,8 +83,10 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
   // Imported here, so that programs that use `promhive/exporter` with their own server do not load Fastify.
   const { buildApp } = await import('./app.ts')
-  const access = source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, web: guard, clock, logger })
-  const app = await buildApp(surfaceOf(closing.signal), { ...tools, guard, memory, access })
+  const surface = surfaceOf(closing.signal)
+  const access =
+    source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
+  const app = await buildApp(surface, { ...tools, guard, memory, access })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {

@@ -70,6 +70,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   process.on('SIGHUP', early)
   let settings: Settings
   let loaded: Loaded
+  let member: HiveNode | null = null
   let access: AccessFile | null
   let alertmanager: EmbeddedAlertmanager | null = null
   try {
@@ -78,7 +79,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkIsAlone(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
     loaded = loadConfiguration(settings)
-    access = await serverAccess(settings, logger)
+    access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history/open.ts')
       checkHistory(settings, loaded.config.global.externalLabels, nodeDisk())
@@ -101,7 +102,6 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
       storageLogger,
       member === null ? undefined : { part: member.storage, shards: member.hive.membership.table.rows.length },
     )
-  let member: HiveNode | null = null
   if (settings.flags['cluster.nats'] !== '') {
     const { openHiveNode } = await import('../../server/hive/open.ts')
     try {

@@ -29,6 +29,10 @@ export function checkAccess(files: readonly string[], io: CheckIo): ExitCode {
     for (const problem of problems) io.printError(`${file} FAILED: ${printProblem(problem)}`)
     failed ||= config === null
     if (config === null) continue
+    const secrets = [config.oidc?.client_secret_file ?? '', config.oidc?.cookie_secret_file ?? '']
+    for (const path of secrets.filter((path) => path !== '' && !io.exists(path))) {
+      io.printError(`${file} WARNING: the server needs the file ${path}, which is not here`)
+    }
     const known = new Set(config.tokens.values())
     for (const name of config.grants.flatMap(({ tokens }) => tokens).filter((name) => !known.has(name))) {
       io.printError(`${file} WARNING: a grant names the token ${JSON.stringify(name)}, which is not under tokens`)

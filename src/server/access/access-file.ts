@@ -8,6 +8,7 @@ import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { printProblem } from '../../schema/problem.ts'
+import { openSingleSignOn, ownSecretOf, type OwnSecret } from './single-sign-on.ts'
 
 /** Requests check the file for changes at most this often, because a system call would be a large part of a small request. */
 const checkEveryMs = 1_000
@@ -17,13 +18,16 @@ export type AccessFileDependencies = Readonly<{
   logger: Logger
   /** Labels that the server removes from series, so that they cannot be the label of tenants. */
   replicaLabels?: readonly string[]
+  ownSecret: OwnSecret
 }>
 
 export class AccessFile implements AccessSource {
   readonly #path: string
   readonly #deps: AccessFileDependencies
+  readonly #ownSecret: () => string
   #options: AccessOptions
-  #version: string
+  /** The access file and the files of secrets that it names, with their versions when they were read. */
+  #versions = new Map<string, string>()
   #checkedMs: number
   #isValid = true
 
@@ -32,8 +36,10 @@ export class AccessFile implements AccessSource {
     this.#path = path
     this.#deps = deps
     this.#checkedMs = deps.clock.monotonicMs()
-    this.#version = versionOf(path)
-    this.#options = readAccessFile(path, deps)
+    this.#ownSecret = ownSecretOf(deps.ownSecret, (err) =>
+      deps.logger.warn({ err }, 'Cannot store the key of cookies; a restart ends all sessions'),
+    )
+    this.#options = this.#read()
   }
 
   metrics(): MetricFamily[] {
@@ -51,13 +57,19 @@ export class AccessFile implements AccessSource {
     return this.#options
   }
 
+  #read(): AccessOptions {
+    this.#versions = new Map([[this.#path, versionOf(this.#path)]])
+    const { oidc, ...options } = readConfig(this.#path, this.#deps.replicaLabels)
+    if (oidc === null) return { ...options, singleSignOn: null }
+    for (const path of [oidc.client_secret_file, oidc.cookie_secret_file]) if (path !== '') this.#versions.set(path, versionOf(path))
+    return { ...options, singleSignOn: openSingleSignOn(oidc, this.#ownSecret) }
+  }
+
   #reloadIfChanged(): void {
     const { logger } = this.#deps
-    const version = versionOf(this.#path)
-    if (version === this.#version) return
-    this.#version = version
+    if ([...this.#versions].every(([path, version]) => versionOf(path) === version)) return
     try {
-      this.#options = readAccessFile(this.#path, this.#deps)
+      this.#options = this.#read()
       this.#isValid = true
       logger.info({ file: this.#path }, 'Loaded the access file')
     } catch (thrown) {
@@ -68,7 +80,7 @@ export class AccessFile implements AccessSource {
 }
 
 /** Throws CONFIG_INVALID with a line for each problem. */
-function readAccessFile(path: string, { replicaLabels = [] }: AccessFileDependencies): AccessOptions {
+function readConfig(path: string, replicaLabels: readonly string[] = []) {
   let text: string
   try {
     text = decodeText(webFiles.read(path))

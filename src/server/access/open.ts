@@ -11,7 +11,12 @@ export async function openAccess(path: string, deps: AccessFileDependencies): Pr
 }
 
 /** The access file of `promhive serve`, which its Alertmanager and Pushgateway share. */
-export function serverAccess({ flags }: Settings, logger: Logger): Promise<AccessFile | null> {
+export function serverAccess(
+  { flags, dataDirectory }: Settings,
+  hiveSecret: () => string | null,
+  logger: Logger,
+): Promise<AccessFile | null> {
   const replicaLabels = [...flags['web.remote-write-receiver.replica-label'], ...flags['query.replica-label']]
-  return openAccess(flags['web.access.file'], { clock: nodeClock(), logger, replicaLabels })
+  const ownSecret = { shared: hiveSecret, path: `${dataDirectory}/promhive/cookie-secret` }
+  return openAccess(flags['web.access.file'], { clock: nodeClock(), logger, replicaLabels, ownSecret })
 }

@@ -105,7 +105,8 @@ export class AlertmanagerServer {
   async start(hostNotices?: Notices): Promise<void> {
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
-    const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger }))
+    const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
+    const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])
     const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#first
     const disk = nodeDisk()

@@ -57,7 +57,8 @@ export class PushgatewayServer {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
     const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
-    const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger }))
+    const access =
+      this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger, ownSecret: {} }))
     this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }

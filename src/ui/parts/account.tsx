@@ -1,7 +1,11 @@
 // The part of the header that shows who is signed in.
+import { useState } from 'preact/hooks'
+import { tell } from '../api.ts'
 import { caller } from '../caller.ts'
+import { Button } from './elements.tsx'
 
 export function Account() {
+  const [hasFailed, setFailed] = useState(false)
   if (caller === null) return null
   if (caller.credential === 'anonymous')
     return (
@@ -9,9 +13,17 @@ export function Account() {
         Sign in
       </a>
     )
+  const signOut = (): void =>
+    void tell('POST', 'logout').then(
+      () => location.reload(),
+      () => setFailed(true),
+    )
   return (
-    <span class="account" title={`Rights: ${caller.rights.join(', ') || 'none'}`}>
-      {caller.name} <span class="quiet">{caller.tenants?.join(', ')}</span>
-    </span>
+    <>
+      <span class="account" title={`Rights: ${caller.rights.join(', ') || 'none'}`}>
+        {caller.name} <span class="quiet">{caller.tenants?.join(', ')}</span>
+      </span>
+      {caller.credential === 'session' && <Button onClick={signOut}>{hasFailed ? 'Still signed in: try again' : 'Sign out'}</Button>}
+    </>
   )
 }

@@ -1,25 +1,35 @@
 // Identifies the caller of a request under one version of the access file. The first kind of credentials that the request has decides:
 //
-//   headers of a trusted proxy ─▶ Authorization (token or password) ─▶ anonymous
+//   headers of a trusted proxy ─▶ Authorization (token or password) ─▶ session cookie ─▶ anonymous
 //
 // The proxy comes first, because it may pass on an Authorization header that was meant for itself.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Logger } from '../../../base/logger.ts'
 import { plainError, type ApiResponse } from '../envelope.ts'
+import type { EdgeClock } from '../routes.ts'
 import { basicCredentials, type WebGuard } from '../web-security.ts'
 import { Caller } from './caller.ts'
 import type { FailedLogins } from './failed-logins.ts'
 import type { AccessOptions } from './options.ts'
+import { Sessions } from './sessions.ts'
 import { TrustedProxy } from './trusted-proxy.ts'
 
-export type AuthenticatorDependencies = Readonly<{ web: WebGuard; failures: FailedLogins; logger: Logger }>
+export type AuthenticatorDependencies = Readonly<{
+  web: WebGuard
+  failures: FailedLogins
+  logger: Logger
+  clock: EdgeClock
+  externalUrl: string
+}>
 
 /** A caller, or the response to wrong credentials. */
 export type Identified = Caller | ApiResponse
 
 export class Authenticator {
   readonly options: AccessOptions
+  /** Null without single sign-on. */
+  readonly sessions: Sessions | null
   readonly #deps: AuthenticatorDependencies
   readonly #proxy: TrustedProxy | null
   readonly #anonymous: Caller
@@ -29,6 +39,7 @@ export class Authenticator {
   constructor(options: AccessOptions, deps: AuthenticatorDependencies) {
     this.options = options
     this.#deps = deps
+    this.sessions = options.singleSignOn && new Sessions(options.singleSignOn, options.grants, deps.externalUrl, deps.clock)
     this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
     this.#anonymous = new Caller(options, 'anonymous', '')
     for (const [digest, name] of options.tokens) this.#tokens.set(digest, new Caller(options, 'token', name))
@@ -39,7 +50,10 @@ export class Authenticator {
     const user = this.#proxy?.userOf(request) ?? null
     if (user !== null) return new Caller(this.options, 'proxy', user.name, user.groups)
     const { authorization = '' } = request.headers
-    if (authorization === '') return this.#anonymous
+    if (authorization === '') {
+      const session = this.sessions?.userOf(request)
+      return session ? new Caller(this.options, 'session', session.name, session.groups) : this.#anonymous
+    }
     // Tokens are too long to guess, so a valid one also works from an address that is blocked.
     const bearer = /^bearer +(\S+) *$/i.exec(authorization)
     if (bearer !== null) return this.#tokens.get(hash('sha256', bearer[1]!)) ?? this.#reject(request, '')
@@ -57,7 +71,9 @@ export class Authenticator {
 
   /** The response that asks for credentials. */
   challenge(message: string): ApiResponse {
-    return plainError(401, message, { 'WWW-Authenticate': 'Basic realm="Promhive", charset="UTF-8"' })
+    // With single sign-on, the scheme Basic would make a browser ask for a password when its session has expired.
+    const scheme = this.sessions === null ? 'Basic realm="Promhive", charset="UTF-8"' : 'Bearer realm="Promhive"'
+    return plainError(401, message, { 'WWW-Authenticate': scheme })
   }
 
   #checkPassword(request: IncomingMessage, user: string, password: string): Identified | Promise<Identified> {
@@ -84,6 +100,7 @@ export class Authenticator {
     return this.challenge('the token or the password is wrong')
   }
 
+  /** The response while this address has too many failed logins; otherwise null. */
   #blocked(client: string, user: string): ApiResponse | null {
     const seconds = Math.ceil(this.#deps.failures.blockedForMs(client, user) / 1000)
     return seconds === 0 ? null : plainError(429, `too many failed logins; try again in ${seconds}s`, { 'Retry-After': String(seconds) })

@@ -1,29 +1,36 @@
 // Applies --web.access.file to requests: identifies their callers, and logs their changes.
+import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { ApiResponse } from '../envelope.ts'
-import type { ApiRequest, EdgeClock, Handler, Route, Streaming } from '../routes.ts'
+import { prefixOf, type ApiRequest, type EdgeClock, type Handler, type Route, type Streaming, type Surface } from '../routes.ts'
 import type { WebGuard } from '../web-security.ts'
 import { Authenticator, type AuthenticatorDependencies, type Identified } from './authenticator.ts'
 import { Caller } from './caller.ts'
 import { FailedLogins } from './failed-logins.ts'
+import { loginPage, redirect } from './login-page.ts'
 import type { AccessSource } from './options.ts'
+import type { Sessions } from './sessions.ts'
 
 /** Longer values are cut in the audit log. */
 const auditCharsMax = 2_000
+/** The name under which failed logins at the provider are counted. No user of basic authentication has a colon. */
+const providerUser = ':oidc'
 
-export type GuardDependencies = Readonly<{ source: AccessSource; web: WebGuard; clock: EdgeClock; logger: Logger }>
+export type GuardDependencies = Readonly<{ source: AccessSource; surface: Surface; web: WebGuard; clock: EdgeClock; logger: Logger }>
 
 export class AccessGuard {
   readonly #source: AccessSource
   readonly #deps: AuthenticatorDependencies
+  readonly #prefix: string
   readonly #audit: Logger
   #current: Authenticator | null = null
 
-  constructor({ source, web, clock, logger }: GuardDependencies) {
+  constructor({ source, surface, web, clock, logger }: GuardDependencies) {
     this.#source = source
-    this.#deps = { web, logger, failures: new FailedLogins(clock) }
+    this.#prefix = prefixOf(surface)
+    this.#deps = { web, logger, clock, externalUrl: surface.externalUrl, failures: new FailedLogins(clock) }
     this.#audit = logger.child({}, { ignoresLevel: true })
   }
 
@@ -33,13 +40,41 @@ export class AccessGuard {
     return this.#current
   }
 
+  /** Null without single sign-on. */
+  get sessions(): Sessions | null {
+    return this.#authenticator.sessions
+  }
+
   /** Returns the caller, or the response that asks for credentials. A known caller's right is checked by `demandRight`. */
-  identify(request: IncomingMessage, { right }: Route): Identified | Promise<Identified> {
+  identify(request: IncomingMessage, { right }: Pick<Route, 'right'>): Identified | Promise<Identified> {
     const authenticator = this.#authenticator
     const caller = authenticator.identify(request)
     if (!(caller instanceof Caller) || caller.credential !== 'anonymous') return caller
     const isOpen = right === 'none' || caller.may(right === 'login' ? 'read' : right)
-    return isOpen ? caller : this.challenge()
+    return isOpen ? caller : (this.#towardsLogin(request) ?? this.challenge())
+  }
+
+  /** Sends a browser that opens a page to the provider. Null for all other requests: a script would take a redirect for a network error. */
+  #towardsLogin(request: IncomingMessage): ApiResponse | null {
+    const { sessions } = this
+    const to = (request.url ?? '').slice(this.#prefix.length)
+    const isPage =
+      request.method === 'GET' && request.headers.accept?.includes('text/html') === true && !/^\/(alertmanager\/)?api\//.test(to)
+    if (sessions === null || !isPage) return null
+    const location = sessions.loginUrl(to)
+    return sessions.userOf(request) === null ? loginPage(200, 'You are signed out.', location) : redirect({ location, cookies: [] })
+  }
+
+  /** Logs a few failures a minute for each address. Nobody is blocked for them: passwords are tried at the provider, not here. */
+  noteFailedLogin(request: IncomingMessage, { message }: PromhiveError): void {
+    const { failures, logger } = this.#deps
+    const client = this.#authenticator.addressOf(request)
+    if (failures.blockedForMs(client, providerUser) > 0) return
+    if (failures.record(client, providerUser, hash('sha256', message, 'base64'))) logger.warn({ client, err: message }, 'Login failed')
+  }
+
+  noteSession(request: IncomingMessage, user: string, outcome: 'signed in' | 'signed out'): void {
+    this.#audit.info({ user, credential: 'session', client: this.#authenticator.addressOf(request), outcome }, 'Audit')
   }
 
   challenge(): ApiResponse {

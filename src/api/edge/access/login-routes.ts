@@ -1,27 +1,59 @@
-// The routes that every program with an access file has: who the caller is, and signing in.
+// The routes that every program with an access file has: who the caller is, signing in and signing out.
+import { errorCodes, PromhiveError } from '../../../base/errors.ts'
 import { pathOf } from '../../../base/url-path.ts'
-import { success, type ApiResponse } from '../envelope.ts'
-import type { Route, Surface } from '../routes.ts'
+import { noContent, success, type ApiResponse } from '../envelope.ts'
+import type { ApiRequest, Route, Surface } from '../routes.ts'
+import { Caller } from './caller.ts'
 import type { AccessGuard } from './guard.ts'
+import { loginPage, redirect } from './login-page.ts'
+import type { Sessions } from './sessions.ts'
 
 export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route[] {
-  const common = { methods: ['GET'], needsReady: false }
+  const get = { methods: ['GET'], needsReady: false }
+  /** Shows a failure as a page. A redirect to the provider could loop. */
+  const step = async (sessions: Sessions, run: () => Promise<ApiResponse>, request: ApiRequest): Promise<ApiResponse> => {
+    try {
+      return await run()
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      guard.noteFailedLogin(request.raw, thrown)
+      return loginPage(errorCodes[thrown.code].status, `The login failed: ${thrown.message}`, sessions.loginUrl('/'))
+    }
+  }
+  const login = async (request: ApiRequest): Promise<ApiResponse> => {
+    const { sessions } = guard
+    if (sessions !== null) return step(sessions, async () => redirect(await sessions.begin(request.raw, request.form.first('to'))), request)
+    // If anonymous callers may read, no other page makes the browser ask for a password.
+    const caller = await guard.identify(request.raw, { right: 'login' })
+    if (!(caller instanceof Caller)) return caller
+    return caller.credential === 'anonymous' ? guard.challenge() : redirect({ location: `${pathOf(externalUrl)}/`, cookies: [] })
+  }
+  const callback = async (request: ApiRequest): Promise<ApiResponse> => {
+    const { sessions } = guard
+    if (sessions === null) throw new PromhiveError('FORBIDDEN', 'the access file has no section oidc')
+    const finish = async (): Promise<ApiResponse> => {
+      const done = await sessions.finish(request.raw, request.query)
+      guard.noteSession(request.raw, done.user, 'signed in')
+      return redirect(done)
+    }
+    return step(sessions, finish, request)
+  }
+  const logout = ({ raw }: ApiRequest): ApiResponse => {
+    const user = guard.sessions?.userOf(raw)
+    if (guard.sessions === null || !user) return noContent
+    guard.noteSession(raw, user.name, 'signed out')
+    return { ...noContent, headers: { 'Set-Cookie': guard.sessions.end() } }
+  }
   return [
     {
-      ...common,
+      ...get,
       path: '/api/promhive/caller',
       right: 'login',
       api: true,
       handler: ({ caller }) => ({ ...success(caller!.data()), headers: { 'Cache-Control': 'no-store' } }),
     },
-    {
-      ...common,
-      path: '/login',
-      right: 'login',
-      // If anonymous callers may read, no other page makes the browser ask for a password.
-      handler: ({ caller }) => (caller!.credential === 'anonymous' ? guard.challenge() : redirect(`${pathOf(externalUrl)}/`)),
-    },
+    { ...get, path: '/login', right: 'none', handler: login },
+    { ...get, path: '/login/callback', right: 'none', handler: callback },
+    { methods: ['POST'], needsReady: false, path: '/logout', right: 'none', handler: logout },
   ]
 }
-
-const redirect = (to: string): ApiResponse => ({ status: 302, contentType: '', body: '', headers: { Location: to } })

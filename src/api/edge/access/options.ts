@@ -17,10 +17,32 @@ export type Subnet = Readonly<{ address: string; prefixBits: number; family: 'ip
 /** Names of headers are in lower case. `groupsHeader` is '' for none. */
 export type ProxyOptions = Readonly<{ from: readonly Subnet[]; userHeader: string; groupsHeader: string }>
 
+/** A signed-in user. */
+export type Identity = Readonly<{ name: string; groups: readonly string[] }>
+
+/** The secrets of one login, which the browser keeps in a cookie until the provider sends it back. */
+export type LoginChecks = Readonly<{ state: string; nonce: string; verifier: string }>
+
+/** An OpenID provider. Both methods reject with UNAVAILABLE if it cannot be reached, and with FORBIDDEN if the login is refused. */
+export interface IdentityProvider {
+  /** The provider's page for signing in. @param asksAgain the user must sign in even if the provider still has a session. */
+  begin(redirectUri: string, asksAgain: boolean): Promise<Readonly<{ url: string; checks: LoginChecks }>>
+  /** @param url the redirect URI with the provider's parameters. */
+  finish(url: string, checks: LoginChecks): Promise<Identity>
+}
+
+export type SingleSignOn = Readonly<{
+  provider: IdentityProvider
+  sessionMs: number
+  /** The key that signs cookies. It is the same on all nodes of a hive. */
+  cookieKey: () => Uint8Array
+}>
+
 export type AccessOptions = Readonly<{
   /** The label whose values are the tenants; '' if there are no tenants. */
   scopeLabel: string
   proxy: ProxyOptions | null
+  singleSignOn: SingleSignOn | null
   /** Names of tokens by their SHA-256 hash, in lower-case hex. */
   tokens: ReadonlyMap<string, string>
   grants: readonly Grant[]

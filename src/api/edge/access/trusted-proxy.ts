@@ -1,7 +1,7 @@
 // Reads the headers of an authenticating reverse proxy. They count only on connections from the proxy's addresses.
 import type { IncomingMessage } from 'node:http'
 import { BlockList, isIP } from 'node:net'
-import type { ProxyOptions } from './options.ts'
+import type { Identity, ProxyOptions } from './options.ts'
 
 export class TrustedProxy {
   readonly #options: ProxyOptions
@@ -13,7 +13,7 @@ export class TrustedProxy {
   }
 
   /** Null if the request names no user, or does not come from the proxy. */
-  userOf(request: IncomingMessage): Readonly<{ name: string; groups: readonly string[] }> | null {
+  userOf(request: IncomingMessage): Identity | null {
     const name = headerText(request, this.#options.userHeader)
     if (name === '' || !this.#isSenderOf(request)) return null
     // oauth2-proxy joins groups with commas, authentik with vertical bars.

@@ -1,0 +1,90 @@
+// Single sign-on with OpenID Connect. All state is in signed cookies, so each step may reach another node of a hive.
+//
+//   page ─▶ /login ─▶ provider ─▶ /login/callback ─▶ page ─ … ─▶ POST /logout
+//           sets the login cookie   replaces it by the session cookie
+import type { IncomingMessage } from 'node:http'
+import { PromhiveError } from '../../../base/errors.ts'
+import type { EdgeClock } from '../routes.ts'
+import type { AccessOptions, Identity, LoginChecks, SingleSignOn } from './options.ts'
+import { cookieBytesMax, SignedCookies } from './signed-cookies.ts'
+
+/** The time that a user has for the provider's pages. */
+const loginMs = 15 * 60_000
+/** How long the browser remembers that its user signed out. */
+const signedOutMs = 30 * 86_400_000
+/** The page to return to is kept in a cookie. After a login from a longer URL, the user gets the first page. */
+const returnCharsMax = 2_000
+
+type PendingLogin = LoginChecks & Readonly<{ to: string }>
+/** The response of a step: its redirect and the values of its Set-Cookie headers. */
+export type LoginStep = Readonly<{ location: string; cookies: readonly string[] }>
+
+export class Sessions {
+  readonly #options: SingleSignOn
+  readonly #grantedGroups: ReadonlySet<string>
+  readonly #cookies: SignedCookies
+  readonly #externalUrl: string
+  readonly #isSecure: boolean
+
+  constructor(options: SingleSignOn, grants: AccessOptions['grants'], externalUrl: string, clock: Pick<EdgeClock, 'nowMs'>) {
+    this.#options = options
+    this.#grantedGroups = new Set(grants.flatMap(({ groups }) => groups))
+    this.#cookies = new SignedCookies(options.cookieKey, clock)
+    this.#externalUrl = externalUrl
+    this.#isSecure = externalUrl.startsWith('https:')
+  }
+
+  /** The signed-in user; null after signing out; undefined without a session. */
+  userOf(request: Pick<IncomingMessage, 'headers'>): Identity | null | undefined {
+    return this.#cookies.read(request, 'session') as Identity | null | undefined
+  }
+
+  /**
+   * Logins begin at the external URL, because the provider returns there, and the login cookie is bound to a host.
+   * @param to the path and query of the page to return to, below the external URL.
+   */
+  loginUrl(to: string): string {
+    return `${this.#externalUrl}/login?to=${encodeURIComponent(to.toWellFormed())}`
+  }
+
+  async begin(request: Pick<IncomingMessage, 'headers'>, to: string): Promise<LoginStep> {
+    const { url, checks } = await this.#options.provider.begin(this.#redirectUri, this.userOf(request) === null)
+    // The text follows the external URL, so a leading slash keeps the redirect on this server.
+    const isPath = /^\/[!-~]*$/.test(to) && JSON.stringify(to).length <= returnCharsMax
+    const pending: PendingLogin = { ...checks, to: isPath ? to : '/' }
+    return { location: url, cookies: [this.#cookies.write(purposeOf(checks.state), pending, loginMs, this.#isSecure)] }
+  }
+
+  /** Rejects with FORBIDDEN or UNAVAILABLE. @param query the provider's parameters. */
+  async finish(request: Pick<IncomingMessage, 'headers'>, query: string): Promise<LoginStep & Readonly<{ user: string }>> {
+    const purpose = purposeOf(new URLSearchParams(query).get('state') ?? '')
+    const pending = this.#cookies.read(request, purpose) as PendingLogin | undefined
+    if (pending === undefined) {
+      throw new PromhiveError('FORBIDDEN', `this login has expired, or did not begin at ${this.#externalUrl} in this browser`)
+    }
+    const identity = await this.#options.provider.finish(`${this.#redirectUri}?${query}`, pending)
+    const cookies = [this.#sessionCookie(identity), this.#cookies.write(purpose, null, 0, this.#isSecure)]
+    return { location: this.#externalUrl + pending.to, cookies, user: identity.name }
+  }
+
+  /** The cookie that ends a session. It is not just deleted, because the provider would sign the user in again without asking. */
+  end(): string {
+    return this.#cookies.write('session', null, signedOutMs, this.#isSecure)
+  }
+
+  get #redirectUri(): string {
+    return `${this.#externalUrl}/login/callback`
+  }
+
+  /** Keeps all groups if they fit, so that a new grant applies without another login; otherwise those that have grants. */
+  #sessionCookie({ name, groups }: Identity): string {
+    for (const kept of [groups, groups.filter((group) => this.#grantedGroups.has(group))]) {
+      const cookie = this.#cookies.write('session', { name, groups: kept }, this.#options.sessionMs, this.#isSecure)
+      if (cookie.length <= cookieBytesMax) return cookie
+    }
+    throw new PromhiveError('FORBIDDEN', 'the user has too many groups with grants to fit into a cookie')
+  }
+}
+
+/** Each login has its own cookie, because several tabs may sign in at once. */
+const purposeOf = (state: string): string => `login${state.slice(0, 8)}`

@@ -1,0 +1,87 @@
+// Opens the section `oidc` of an access file: reads its secrets, and derives the key that signs cookies.
+import { createHmac, randomBytes } from 'node:crypto'
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import type { SingleSignOn } from '../../api/edge/access/options.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { Secret } from '../../base/secret.ts'
+import { decodeText } from '../../base/text-file.ts'
+import type { OidcConfig } from '../../config/access-config.ts'
+import type { OidcProvider } from './oidc-provider.ts'
+
+/** Every user has a cookie, with which a short secret could be found by trying. */
+const cookieSecretCharsMin = 32
+
+/** Where the secret for cookies comes from if the access file names none. */
+export type OwnSecret = Readonly<{
+  /** The secret of the hive; null outside of one. */
+  shared?: () => string | null
+  /** The file in which a single program keeps a random secret. Without it, sessions end with the process. */
+  path?: string
+}>
+
+/** Throws CONFIG_INVALID if a secret cannot be read. */
+export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): SingleSignOn {
+  const clientSecret = readSecret('client_secret_file', config.client_secret_file, 1)
+  const given = config.cookie_secret_file === '' ? null : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
+  let opened: Promise<OidcProvider> | null = null
+  const provider = () => (opened ??= import('./oidc-provider.ts').then((loaded) => new loaded.OidcProvider(config, clientSecret)))
+  // Another provider, client secret or meaning of the claims ends all sessions.
+  const context = JSON.stringify([
+    'cookies',
+    config.issuer,
+    config.client_id,
+    clientSecret.reveal(),
+    config.user_claim,
+    config.groups_claim,
+  ])
+  let derived = { from: '', key: new Uint8Array() }
+  return {
+    sessionMs: config.session_duration,
+    provider: {
+      begin: async (redirectUri, asksAgain) => (await provider()).begin(redirectUri, asksAgain),
+      finish: async (url, checks) => (await provider()).finish(url, checks),
+    },
+    cookieKey() {
+      const from = given?.reveal() ?? ownSecret()
+      if (from !== derived.from) derived = { from, key: createHmac('sha256', from).update(context).digest() }
+      return derived.key
+    },
+  }
+}
+
+function readSecret(key: string, path: string, charsMin: number): Secret {
+  try {
+    const text = decodeText(readFileSync(path)).trim()
+    if (text.length < charsMin) throw new Error(charsMin === 1 ? 'it is empty' : `it has fewer than ${charsMin} characters`)
+    return new Secret(text)
+  } catch (thrown) {
+    throw new PromhiveError('CONFIG_INVALID', `cannot use oidc.${key} ${path}: ${messageOf(thrown)}`, { path }, thrown)
+  }
+}
+
+/** Returns a function that gives the secret. The file is read or created on first use, when the program has locked its directory. */
+export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
+  let stored: string | null = null
+  return () => shared?.() ?? (stored ??= path === undefined ? randomSecret() : storedSecret(path, onUnstored))
+}
+
+const randomSecret = (): string => randomBytes(32).toString('hex')
+
+function storedSecret(path: string, onUnstored: (why: string) => void): string {
+  try {
+    const found = readFileSync(path, 'utf8')
+    if (/^[0-9a-f]{64}$/.test(found)) return found
+  } catch {
+    // A new secret only makes users sign in again.
+  }
+  const secret = randomSecret()
+  try {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
+    renameSync(`${path}.tmp`, path)
+  } catch (thrown) {
+    onUnstored(messageOf(thrown))
+  }
+  return secret
+}
