@@ -372,6 +372,12 @@ alertmanager:
     enabled: true
     maxUnavailable: 1
 
+# Rights, tokens, single sign-on and tenants for the servers and the Alertmanager.
+access:
+  # Secret with the keys access.yml, the files that it names, and token: a token with the rights read and write, with which the servers scrape themselves
+  # and send alerts. Grafana's data sources then send the token in Grafana's environment variable PROMHIVE_TOKEN. Empty: everybody may do everything.
+  existingSecret: ''
+
 # Only pods of this release can reach each other; all others can only reach the web servers.
 networkPolicy:
   enabled: false

@@ -2,7 +2,18 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { allRoutes, basic, bearer, isOfHive, password, shapes, silenceOf, startGuarded, tokenLine, tokenOf } from '../support/access.ts'
+import {
+  allRoutes,
+  basic,
+  bearer,
+  isOfHive,
+  password,
+  shapes,
+  silenceOf,
+  startGuarded,
+  tokenLine,
+  tokenOf,
+} from '../support/access/guarded.ts'
 import { until } from '../support/processes.ts'
 import { ServerHome } from '../support/server.ts'
 

@@ -1,7 +1,9 @@
 // Real processes with the arguments and files that the chart renders. LONG=1 starts an installation for every pair of the main values.
 import bcrypt from 'bcryptjs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { parse } from 'yaml'
 import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { serverCertificate, serverKey } from '../support/certificates.ts'
 import { startPods } from '../support/kubernetes/chart-pods.ts'
 import { helmMissing, render } from '../support/kubernetes/helm.ts'
@@ -102,6 +104,35 @@ describe.skipIf(helmMissing || natsMissing)('the pods of the chart', () => {
   it('a hive with a path and TLS has all series on every node', { timeout: 200_000 }, () =>
     check({ shape: 'hive', path: 'baseURL', tls: 'yes', alertmanager: 'none', defaultRules: 'no' }),
   )
+
+  it.runIf(process.env['LONG'])('the server sends alerts with the token of the access Secret', { timeout: 200_000 }, async () => {
+    const access = { tokens: [tokenLine('own')], grants: [{ tokens: ['own'], may: ['read', 'write'] }] }
+    const secret = {
+      kind: 'Secret',
+      metadata: { name: 'access' },
+      stringData: { 'access.yml': JSON.stringify(access), token: `${tokenOf('own')}\n` },
+    }
+    const objects = render(mergeValues(base, { access: { existingSecret: 'access' }, defaultRules: { create: false } }))
+    const { data } = objects.find((one) => one.data?.['prometheus.yml'])
+    expect(parse(data['prometheus.yml']).scrape_configs[0]).toMatchObject({
+      job_name: 'promhive',
+      authorization: { credentials_file: '/etc/access/token' },
+    })
+    const sources = parse(Object.values(objects.find(({ metadata }) => metadata.name.endsWith('-datasource')).data)[0]).datasources
+    expect(sources.map(({ secureJsonData }) => secureJsonData.httpHeaderValue1)).toEqual([
+      'Bearer $PROMHIVE_TOKEN',
+      'Bearer $PROMHIVE_TOKEN',
+    ])
+    const {
+      servers: [server],
+      alertmanagers: [alertmanager],
+      stop,
+    } = await startPods([...objects, secret])
+    onTestFinished(stop)
+    expect([(await server.get('/api/v1/labels')).status, (await alertmanager.get('/api/v2/alerts')).status]).toEqual([401, 401])
+    const alerts = async () => (await alertmanager.get('/api/v2/alerts', `own:${tokenOf('own')}`)).text
+    await until('the Alertmanager has the alert', async () => (await alerts()).includes('"Always"'), 90_000, 200)
+  })
 
   it.for(process.env['LONG'] === '1' ? coveringRows() : [])('pair %#: %j', { timeout: 400_000 }, check)
 })

@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process'
 import { chromium } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { bearer, shapes, startGuarded } from '../support/access.ts'
+import { bearer, shapes, startGuarded } from '../support/access/guarded.ts'
 import { buildUiIfStale } from '../support/build.ts'
-import { clientSecret, startProvider } from '../support/oidc-provider.ts'
+import { clientSecret, startProvider } from '../support/access/oidc-provider.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { protoFile } from '../../protocols/proto-file.ts'
 import { decodeReadResponse } from '../../protocols/remote/read-client.ts'
-import { allRoutes, bearer, isOfHive, shapes, silenceOf, startGuarded, tokenLine } from '../support/access.ts'
+import { allRoutes, bearer, isOfHive, shapes, silenceOf, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { Exporter } from '../support/exporter.ts'
 import { delta, nanos, requestOf } from '../support/otlp.ts'
 import { until } from '../support/processes.ts'

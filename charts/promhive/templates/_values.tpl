@@ -92,3 +92,8 @@ twice, so the user's flags replace the chart's, except for those that are lists.
 {{- end -}}
 {{- with trimAll "/" $prefix }}/{{ . }}{{ end -}}
 {{- end -}}
+
+{{/* The name of the Secret with the access file; empty without one. */}}
+{{- define "promhive.accessSecret" -}}
+{{- get (default dict .Values.access) "existingSecret" -}}
+{{- end -}}

@@ -18,6 +18,10 @@
 {{- end }}
 {{- $prefix := include "promhive.routePrefix" . }}
 {{- $flags := list "config.file=/etc/alertmanager/config/alertmanager.yml" "storage.path=/data" }}
+{{- $access := include "promhive.accessSecret" $ }}
+{{- if $access }}
+{{- $flags = append $flags "web.access.file=/etc/access/access.yml" }}
+{{- end }}
 {{- with .baseURL }}
 {{- $flags = append $flags (print "web.external-url=" .) }}
 {{- end }}
@@ -153,6 +157,9 @@ spec:
               {{- end }}
             - { name: config, mountPath: /etc/alertmanager/config }
             - { name: tmp, mountPath: /tmp }
+            {{- if $access }}
+            - { name: access, mountPath: /etc/access, readOnly: true }
+            {{- end }}
             {{- include "promhive.extraVolumeMounts" . | trim | nindent 12 }}
         {{- include "promhive.sidecars" . | trim | nindent 8 }}
       volumes:
@@ -160,6 +167,10 @@ spec:
           secret: { secretName: {{ $name }} }
         - name: tmp
           emptyDir: {}
+        {{- if $access }}
+        - name: access
+          secret: { secretName: {{ $access }} }
+        {{- end }}
         {{- include "promhive.dataVolume" (dict "root" $ "set" $name "volume" .persistence "replicas" .replicaCount) | trim | nindent 8 }}
         {{- include "promhive.extraVolumes" . | trim | nindent 8 }}
   {{- if and .persistence.enabled (not .persistence.existingClaim) }}

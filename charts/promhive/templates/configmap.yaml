@@ -18,6 +18,11 @@
 {{- $_ := set $own "tls_config" (dict "insecure_skip_verify" true) }}
 {{- $_ := set $own "relabel_configs" (append $own.relabel_configs (dict "source_labels" (list "component") "regex" "server" "target_label" "__scheme__" "replacement" "https")) }}
 {{- end }}
+{{- $access := include "promhive.accessSecret" . }}
+{{- $token := dict "credentials_file" "/etc/access/token" }}
+{{- if and $access (not (default dict .Values.scrapeConfigs.promhive).basic_auth) }}
+{{- $_ := set $own "authorization" (deepCopy $token) }}
+{{- end }}
 {{- if not .Values.serviceMonitor.enabled }}
 {{- $jobs = append $jobs (mergeOverwrite $own (default dict .Values.scrapeConfigs.promhive)) }}
 {{- end }}
@@ -92,6 +97,9 @@ dashboards, so they get another name and keep their label `job`.
 {{- $to := dict "static_configs" (list (dict "targets" $peers)) }}
 {{- with include "promhive.routePrefix" .Values.alertmanager }}
 {{- $_ := set $to "path_prefix" . }}
+{{- end }}
+{{- if $access }}
+{{- $_ := set $to "authorization" $token }}
 {{- end }}
 {{- $_ := set $config "alerting" (dict "alertmanagers" (list $to)) }}
 {{- end }}

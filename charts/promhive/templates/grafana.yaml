@@ -22,6 +22,7 @@ data:
 {{- end }}
 {{- end }}
 {{- end }}
+{{- $access := include "promhive.accessSecret" . }}
 {{- with .Values.grafana.datasource }}
 {{- if .enabled }}
 ---
@@ -42,14 +43,20 @@ data:
         access: proxy
         isDefault: {{ .isDefault }}
         url: {{ lower $.Values.server.probeScheme }}://{{ $name }}.{{ $.Release.Namespace }}:{{ $.Values.server.service.servicePort }}{{ include "promhive.routePrefix" $.Values.server }}/
-        jsonData: { httpMethod: POST, timeInterval: {{ default "1m" $.Values.server.global.scrape_interval }} }
+        jsonData: { httpMethod: POST, timeInterval: {{ default "1m" $.Values.server.global.scrape_interval }}{{ if $access }}, httpHeaderName1: Authorization{{ end }} }
+        {{- if $access }}
+        secureJsonData: { httpHeaderValue1: Bearer $PROMHIVE_TOKEN }
+        {{- end }}
       {{- if $.Values.alertmanager.enabled }}
       - name: {{ .name }} Alertmanager
         uid: {{ .uid }}-alertmanager
         type: alertmanager
         access: proxy
         url: http://{{ $name }}-alertmanager.{{ $.Release.Namespace }}:9093{{ include "promhive.routePrefix" $.Values.alertmanager }}/
-        jsonData: { implementation: prometheus, handleGrafanaManagedAlerts: false }
+        jsonData: { implementation: prometheus, handleGrafanaManagedAlerts: false{{ if $access }}, httpHeaderName1: Authorization{{ end }} }
+        {{- if $access }}
+        secureJsonData: { httpHeaderValue1: Bearer $PROMHIVE_TOKEN }
+        {{- end }}
       {{- end }}
 {{- end }}
 {{- end }}

@@ -23,6 +23,9 @@ spec:
       scheme: https
       tlsConfig: { insecureSkipVerify: true }
       {{- end }}
+      {{- with include "promhive.accessSecret" $ }}
+      authorization: { credentials: { name: {{ . }}, key: token } }
+      {{- end }}
       {{- with $.Values.serviceMonitor.interval }}
       interval: {{ . }}
       {{- end }}

@@ -7,6 +7,10 @@
 {{- with .retentionSize }}
 {{- $flags = append $flags (print "storage.tsdb.retention.size=" .) }}
 {{- end }}
+{{- $access := include "promhive.accessSecret" $ }}
+{{- if $access }}
+{{- $flags = append $flags "web.access.file=/etc/access/access.yml" }}
+{{- end }}
 {{- with .baseURL }}
 {{- $flags = append $flags (print "web.external-url=" .) }}
 {{- end }}
@@ -103,6 +107,9 @@ spec:
               {{- end }}
             - { name: config, mountPath: /etc/promhive }
             - { name: tmp, mountPath: /tmp }
+            {{- if $access }}
+            - { name: access, mountPath: /etc/access, readOnly: true }
+            {{- end }}
             {{- if and $.Values.hive.enabled $.Values.hive.nats.credentialsSecret }}
             - { name: nats, mountPath: /etc/nats, readOnly: true }
             {{- end }}
@@ -120,6 +127,10 @@ spec:
           {{- end }}
         - name: tmp
           emptyDir: {}
+        {{- if $access }}
+        - name: access
+          secret: { secretName: {{ $access }} }
+        {{- end }}
         {{- if and $.Values.hive.enabled $.Values.hive.nats.credentialsSecret }}
         - name: nats
           secret: { secretName: {{ $.Values.hive.nats.credentialsSecret }} }

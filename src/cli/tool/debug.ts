@@ -3,12 +3,13 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
-import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Http } from '../../ports/http.ts'
 import { checkProfile } from '../../../protocols/pprof/profile.ts'
+import { serverOf } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
-export type DebugIo = Pick<CheckIo, 'print' | 'printError'> & Readonly<{ http: Http; write(name: string, bytes: Uint8Array): void }>
+export type DebugIo = Pick<CheckIo, 'readFile' | 'print' | 'printError'> &
+  Readonly<{ http: Http; write(name: string, bytes: Uint8Array): void }>
 export type DebugSubject = 'pprof' | 'metrics' | 'all'
 
 type Wanted = Readonly<{ path: string; file: string; isProfile: boolean }>
@@ -32,8 +33,8 @@ const archive = 'debug.tar.gz'
 const timeoutMs = 120_000
 const bodyBytesMax = 1 << 30
 
-export async function debug(subject: DebugSubject, server: string, io: DebugIo): Promise<ExitCode> {
-  const client = io.http.client(defaultHttpClientOptions)
+export async function debug(subject: DebugSubject, server: string, io: DebugIo, httpConfigFile = ''): Promise<ExitCode> {
+  const client = io.http.client(serverOf({ url: server, httpConfigFile }, io).options)
   const parts: Uint8Array[] = []
   try {
     for (const { path, file, isProfile } of subjects[subject]) {
@@ -55,7 +56,9 @@ export async function debug(subject: DebugSubject, server: string, io: DebugIo):
 
   async function get(url: string): Promise<Uint8Array> {
     try {
-      return (await client.request({ method: 'GET', url, timeoutMs, bodyBytesMax })).body
+      const { status, body } = await client.request({ method: 'GET', url, timeoutMs, bodyBytesMax })
+      if (status === 401 || status === 403) throw new Error(`status ${status}: ${Buffer.from(body).toString().trim().slice(0, 500)}`)
+      return body
     } catch (thrown) {
       throw new Error(`error executing HTTP request: ${messageOf(thrown)}`)
     }

@@ -216,11 +216,17 @@ type AnalyzeQueryFlags = { server: string; type: string; duration: number; time:
 type RangeFlags = { start: string; end: string; step: number; match: string[] }
 
 function debugCommands(parent: Command, verb: Verb, io: ToolIo): void {
+  parent.option('--http.config.file <file>', httpConfigHelp, '')
   const abouts = { pprof: 'Fetches profiles.', metrics: "Fetches the server's own metrics.", all: 'Fetches all of it.' } as const
   for (const subject of ['pprof', 'metrics', 'all'] as const) {
     verb(parent, `${subject} <server>`, abouts[subject], async (server: string) => {
       const { debug } = await import('./debug.ts')
-      return debug(subject, server, { ...io, http, write: writeFileSync })
+      return debug(
+        subject,
+        server,
+        { ...io, http, write: writeFileSync },
+        parent.opts<{ 'http.config.file': string }>()['http.config.file'],
+      )
     })
   }
 }

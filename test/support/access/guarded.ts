@@ -3,14 +3,14 @@ import { hash } from 'node:crypto'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { join } from 'node:path'
 import bcrypt from 'bcryptjs'
-import { silentLogger } from '../../src/base/logger.ts'
-import { parsePushgatewayFlags } from '../../src/config/pushgateway-flags.ts'
-import { PushgatewayServer } from '../../src/server/pushgateway/server.ts'
-import { startAlertmanager } from './alertmanager/alertmanager.ts'
-import { startRig } from './fake-api-backend.ts'
-import { natsMissing, startNats } from './nats/server.ts'
-import { freePort, until } from './processes.ts'
-import { ServerHome } from './server.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { parsePushgatewayFlags } from '../../../src/config/pushgateway-flags.ts'
+import { PushgatewayServer } from '../../../src/server/pushgateway/server.ts'
+import { startAlertmanager } from '../alertmanager/alertmanager.ts'
+import { startRig } from '../fake-api-backend.ts'
+import { natsMissing, startNats } from '../nats/server.ts'
+import { freePort, until } from '../processes.ts'
+import { ServerHome } from '../server.ts'
 
 export const tokenOf = (name) => `secret-of-${name}`
 export const tokenLine = (name) => ({ name, sha256: hash('sha256', tokenOf(name)) })
@@ -54,29 +54,39 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
     nodes[i] = { process: server, server: server.url, alertmanager: `http://${alertmanager}`, pushgateway: `http://${pushgateway}` }
     await until('the Pushgateway listens', async () => (await fetch(`http://${pushgateway}/-/ready`)).ok || null)
   }
-  for (let i = 0; i < count; i++) {
-    const listen = `127.0.0.1:${ports[i] ?? (await freePort())}`
-    const hashed = bcrypt.hashSync(password, 4)
-    homes[i] = new ServerHome({
-      config,
-      listen,
-      web: JSON.stringify({ basic_auth_users: { alice: hashed, bob: hashed, carol: hashed } }),
-      files: { ...files, 'am.yml': alertmanagerConfig, 'access.yml': accessText(access) },
-      flags: [
-        '--storage.workers=1',
-        `--web.external-url=http://${listen}`,
-        '--web.enable-remote-write-receiver',
-        '--web.enable-otlp-receiver',
-        '--pushgateway.web.enable-admin-api',
-        ...(nats === null ? [] : [`--cluster.nats=${nats.url}`, `--cluster.name=n${i}`, '--cluster.shards=4', '--cluster.replicas=1']),
-        ...flags,
-      ],
-    })
-    await start(i)
+  const stop = async () => {
+    await Promise.all(nodes.map((node) => node.process.stop('SIGKILL')))
+    for (const home of homes) home.remove()
+    await nats?.close()
   }
-  if (nats !== null) {
-    const isSettled = async () => (await nodes[0].process.api('cluster', {}, { headers: bearer('admin') })).settled || null
-    await until('the hive has settled', isSettled, 120_000, 200)
+  try {
+    for (let i = 0; i < count; i++) {
+      const listen = `127.0.0.1:${ports[i] ?? (await freePort())}`
+      const hashed = bcrypt.hashSync(password, 4)
+      homes[i] = new ServerHome({
+        config,
+        listen,
+        web: JSON.stringify({ basic_auth_users: { alice: hashed, bob: hashed, carol: hashed } }),
+        files: { ...files, 'am.yml': alertmanagerConfig, 'access.yml': accessText(access) },
+        flags: [
+          '--storage.workers=1',
+          `--web.external-url=http://${listen}`,
+          '--web.enable-remote-write-receiver',
+          '--web.enable-otlp-receiver',
+          '--pushgateway.web.enable-admin-api',
+          ...(nats === null ? [] : [`--cluster.nats=${nats.url}`, `--cluster.name=n${i}`, '--cluster.shards=4', '--cluster.replicas=1']),
+          ...flags,
+        ],
+      })
+      await start(i)
+    }
+    if (nats !== null) {
+      const isSettled = async () => (await nodes[0].process.api('cluster', {}, { headers: bearer('admin') })).settled || null
+      await until('the hive has settled', isSettled, 120_000, 200)
+    }
+  } catch (thrown) {
+    await stop()
+    throw thrown
   }
   return {
     nodes,
@@ -86,11 +96,7 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
       await nodes[i].process.stop()
       await start(i)
     },
-    async stop() {
-      await Promise.all(nodes.map((node) => node.process.stop('SIGKILL')))
-      for (const home of homes) home.remove()
-      await nats?.close()
-    },
+    stop,
   }
 }
 
