@@ -4,8 +4,6 @@
 import { growTo } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 
-/** Limit of the kept texts in bytes. */
-const textBytesMax = 8 << 20
 /** Longer texts are not kept. They would not fit into one page of an answer. */
 const textLengthMax = 2048
 /** The copying loop reads and writes up to this number of bytes too many. */
@@ -15,6 +13,8 @@ const overrun = 7
 type Output = { readonly view: DataView; at: number; room(count: number): void }
 
 class LabelTexts {
+  /** Limit of the kept texts. */
+  bytesMax = 8 << 20
   /** Number of the text of each announced label set; 0: it has none yet. */
   readonly #texts = new Map<Labels, number>()
   /** Text n is #bytes[#ends[n − 1], #ends[n]). */
@@ -52,9 +52,9 @@ class LabelTexts {
   keep(labels: Labels, bytes: Uint8Array, from: number, to: number): void {
     const length = to - from
     const start = this.#ends[this.#count]!
-    if (length > textLengthMax || start + length > textBytesMax) return
+    if (length > textLengthMax || start + length > this.bytesMax) return
     if (start + length + overrun > this.#bytes.length) {
-      this.#bytes = growTo(this.#bytes, Math.min(textBytesMax, Math.max(start + length, 1 << 16) * 2) + overrun)
+      this.#bytes = growTo(this.#bytes, Math.min(this.bytesMax, Math.max(start + length, 1 << 16) * 2) + overrun)
       this.#view = new DataView(this.#bytes.buffer)
     }
     if (this.#count + 1 === this.#ends.length) this.#ends = growTo(this.#ends, this.#ends.length * 2)

@@ -7,8 +7,12 @@ import { inNextTurn } from '../ports/node/turn.ts'
 import { startWorker } from '../../actors/storage-shard/worker/worker.ts'
 import type { WorkerSetup } from '../../actors/storage-shard/shared/worker-protocol.ts'
 import { collectGarbage } from '../ports/node/collect-garbage.ts'
+import { cacheBytes, memoryBudget } from '../base/memory-budget.ts'
+import { labelTexts } from '../model/label-texts.ts'
+import { limitDecodedChunks } from '../tsdb/head/decoded-chunks.ts'
 
 export function worker(port: WorkerPort, setup: unknown): void {
+  limitQueryCaches(setup as WorkerSetup)
   startWorker(port, setup as WorkerSetup, {
     disk: nodeDisk(),
     clock: nodeClock(),
@@ -16,4 +20,11 @@ export function worker(port: WorkerPort, setup: unknown): void {
     nextTurn: inNextTurn,
     collectGarbage,
   })
+}
+
+/** These caches belong to the thread. Half of their share is for label texts, and a quarter each for open and for full chunks. */
+function limitQueryCaches({ memory = memoryBudget(Infinity), workers = 1 }: WorkerSetup): void {
+  const bytes = cacheBytes(memory, 'queries', workers * 2 * labelTexts.bytesMax) / workers
+  labelTexts.bytesMax = Math.floor(bytes / 2)
+  limitDecodedChunks(bytes / 4)
 }

@@ -31,6 +31,13 @@ type Slots = Readonly<{
   pages: (Uint32Array | undefined)[]
 }>
 
+let slotsMax = Infinity
+
+/** Limits the size of each cache that this thread creates from now on. */
+export function limitDecodedChunks(bytes: number): void {
+  slotsMax = Math.max(slotsPerPage, 2 ** Math.floor(Math.log2(bytes / 1024)))
+}
+
 export class DecodedChunks {
   readonly #mask: number
   /** Null until a chunk has been read. */
@@ -41,7 +48,7 @@ export class DecodedChunks {
 
   /** @param slots the most chunks that are kept, a power of two. Each takes 1 kB. */
   constructor(slots: number) {
-    this.#mask = slots - 1
+    this.#mask = Math.min(slots, slotsMax) - 1
   }
 
   /** Appends the samples in [startMs, endMs] of a chunk with at least `count` samples. Returns false if not all of them are here. */
