@@ -11,6 +11,8 @@ export type LimitsResponse = Readonly<{
     cacheBytes: number
     headUsedBytes: number
   }> | null
+  /** The memory of queries: its limit, with what they may borrow from the head, and its use; then numbers of queries. */
+  queries: Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
   /** The fullest first. */
   limits: readonly LimitUse[]
   /** The newest first. */

@@ -41,6 +41,7 @@ export async function limitStatus({ workers, appender, settings, shards }: Stora
   })
   return {
     memory: budget.limitBytes === Infinity ? null : { ...budget, headUsedBytes: total('bytes') },
+    queries: workers.queryMemory.status(),
     limits: limits.filter(({ by }, i) => i < limitsShownMax || by === byTotal || by === byMemory),
     refusals: refusals.sort((a, b) => b.lastMs - a.lastMs),
   }

@@ -9,6 +9,7 @@ import { useApi } from '../load.ts'
 import { Button, Problem, State } from '../parts/elements.tsx'
 import { Rows } from '../parts/rows.tsx'
 import { agoText, clockText, durationText, queryLink, timeText } from '../text.ts'
+import { MemoryBudget } from '../parts/limits.tsx'
 
 export default function StatusPage() {
   const runtime = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', {}, 15_000)
@@ -44,6 +45,7 @@ export default function StatusPage() {
           />
         </>
       )}
+      {flags !== null && flags['agent'] !== 'true' && <MemoryBudget />}
       {flags !== null && flags['agent'] !== 'true' && <Queries />}
     </>
   )

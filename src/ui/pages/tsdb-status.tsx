@@ -10,6 +10,7 @@ import { bytesText, clockText, countText, timeText } from '../text.ts'
 import { CountList, selectorOf } from './parts/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './parts/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
+import { SeriesLimits } from '../parts/limits.tsx'
 
 const windows = [
   ['10m', 'last 10 minutes'],
@@ -99,6 +100,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
           <b>{countText(totalSeries)}</b> of {countText(head.numSeries)} active series.
         </p>
       )}
+      {isTop && <SeriesLimits />}
       <div class="bar">
         <h2>What grew</h2>
         <Choice value={window} choose={setWindow} options={windows} aria-label="Time in which series count as new" />
