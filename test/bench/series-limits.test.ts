@@ -21,7 +21,7 @@ afterEach(async () => {
 /** Serves `lines(scrape)` lines, each made by `line(i, scrape)`. */
 async function target(lines, line) {
   let scrapes = 0
-  const server = createServer(async (_, response) => {
+  const respond = async (response) => {
     const scrape = scrapes++
     const count = lines(scrape)
     response.setHeader('content-type', 'text/plain; version=0.0.4')
@@ -30,9 +30,10 @@ async function target(lines, line) {
       await new Promise((resolve) => response.write(text, resolve))
     }
     response.end()
-  })
+  }
+  const server = createServer((_, response) => void respond(response))
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))
-  cleanups.push(() => void server.close().closeAllConnections())
+  cleanups.push(() => server.close().closeAllConnections())
   return `127.0.0.1:${server.address().port}`
 }
 
