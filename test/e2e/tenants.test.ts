@@ -37,6 +37,7 @@ const rules = JSON.stringify({
     },
   ],
 })
+const limits = 'limits: [{ by: tenant_id, max_series: 10000, except: { small: 10 } }]'
 const readRequest = protoFile(`
   message ReadRequest { repeated Query queries = 1; repeated int32 types = 2; }
   message Query { int64 end_ms = 2; repeated Matcher matchers = 3; }
@@ -89,7 +90,7 @@ describe.each(shapes)('%s', (_, count) => {
       '--scrape.discovery-reload-interval=100ms',
       '--enable-feature=exemplar-storage,search-api,query-cost,otlp-deltatocumulative,promql-experimental-functions',
     ]
-    guarded = await startGuarded({ access, nodes: count, config, files: { 'rules.yml': rules }, flags })
+    guarded = await startGuarded({ access, nodes: count, config, files: { 'rules.yml': rules, 'limits.yml': limits }, flags })
     node = guarded.nodes.at(-1)
     for (const [token, owner] of [
       ['shop', 'shop'],
@@ -231,6 +232,16 @@ describe.each(shapes)('%s', (_, count) => {
     for (const more of wrong) expect((await get(`${url}&${more}`, 'gateway')).status).toBe(400)
     const names = await (await get(`${node.server}/api/v1/label/env/values?extra_filters[]={env!="prod"}`, 'gateway')).json()
     expect(names.data).toEqual(['test'])
+  })
+
+  it('limits the series of each tenant by the label that it adds', async () => {
+    const many = Array.from({ length: 200 }, (_, i) => series({ __name__: 'many', i: String(i) }))
+    const refused = await write('gateway', many, { headers: { 'X-Scope-OrgID': 'small' } })
+    expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining('tenant_id="small" is at its limit of 10 series')])
+    expect((await write('shop', many)).status).toBe(204)
+    const [shop, small] = await values('admin', 'count by (tenant_id) (many)')
+    expect(shop).toBe('shop 200')
+    expect(Number(small.split(' ')[1])).toBeLessThan(60)
   })
 
   it('keeps silences, alerts and pushed groups within the tenant', async () => {

@@ -45,6 +45,7 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
     const [alertmanager, pushgateway] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
     const server = await home.start(
       `--web.access.file=${join(home.path, 'access.yml')}`,
+      ...('limits.yml' in files ? [`--storage.limits.file=${join(home.path, 'limits.yml')}`] : []),
       `--alertmanager.config.file=${join(home.path, 'am.yml')}`,
       `--alertmanager.web.listen-address=${alertmanager}`,
       `--alertmanager.web.external-url=http://${alertmanager}`,
