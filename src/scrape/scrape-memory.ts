@@ -65,6 +65,7 @@ export class BodyWatch {
   readonly #options: WatchOptions
   #heldBytes = 0
   #countedUntil = 0
+  #lineStart = 0
   /** Lines with samples so far. They are only counted once the response is watched. */
   lines = 0
   /** Why the response was given up; '' if it was not. */
@@ -104,11 +105,18 @@ export class BodyWatch {
     const bytes = this.#body.view()
     if (!isText(bytes)) return
     // The buffer begins again after a redirect
-    if (bytes.length < this.#countedUntil) this.#countedUntil = this.lines = 0
-    let at = this.#countedUntil
-    for (let end = bytes.indexOf(lineFeed, at); end >= 0; at = end + 1, end = bytes.indexOf(lineFeed, at))
-      if (end > at && bytes[at] !== hash) this.lines++
-    this.#countedUntil = at
+    if (bytes.length < this.#countedUntil) this.#countedUntil = this.#lineStart = this.lines = 0
+    // Byte by byte, because a call of `indexOf` for each line would take many seconds on a response of very short lines
+    let lineStart = this.#lineStart
+    let lines = 0
+    for (let at = this.#countedUntil; at < bytes.length; at++) {
+      if (bytes[at] !== lineFeed) continue
+      if (at > lineStart && bytes[lineStart] !== hash) lines++
+      lineStart = at + 1
+    }
+    this.lines += lines
+    this.#lineStart = lineStart
+    this.#countedUntil = bytes.length
   }
 
   #memoryError(): string {
