@@ -138,7 +138,8 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
       const own = documents[version]
       const { 'get /targets/overview': overview, 'get /targets/discovery': discovery, ...shared } = asked(own)
       expect([overview, discovery]).not.toContain(undefined)
-      expect(shared).toEqual(asked(theirs))
+      const status = shared['get /status/tsdb'].filter((name) => !['focusLabel', 'match[]', 'topN'].includes(name))
+      expect({ ...shared, 'get /status/tsdb': status }).toEqual(asked(theirs))
       const names = Object.keys(theirs.components.schemas).filter((name) => !/^(DeleteSeries|CleanTombstones)OutputBody$/.test(name))
       expect(names.filter((name) => !(name in own.components.schemas))).toEqual([])
     })

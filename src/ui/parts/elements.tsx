@@ -175,7 +175,8 @@ export function Facts({
   variant?: string
 }) {
   return (
-    <div class="scrolled">
+    // A table that is wider than the screen can only be scrolled by keys if it takes the focus
+    <div class="scrolled" tabIndex={0}>
       <table class={`facts ${variant}`}>
         <thead>
           <tr>

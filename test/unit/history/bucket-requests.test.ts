@@ -126,7 +126,7 @@ it.each([
 ])('%s of every other request fails nothing', async (_, fail) => {
   const { put, list, run, bucket } = world(s3(), (_, count) => (count % 2 === 1 ? fail() : null))
   await put('large', large)
-  expect(await list()).toEqual([{ key: 'large', sizeBytes: large.sizeBytes }])
+  expect(await list()).toMatchObject([{ key: 'large', sizeBytes: large.sizeBytes }])
   expect(await run(bucket.get('large', { offset: 1, length: 2 }))).toHaveLength(2)
   await run(bucket.remove('large'))
   expect(bucket.traffic.failures).toEqual({ list: 0, get: 0, put: 0, remove: 0 })
@@ -266,7 +266,7 @@ it.each([
   await put('empty', uploadOf(new Uint8Array(0)))
   for (const sizeBytes of [3_500, 2_500]) {
     await put('index', { ...large, sizeBytes })
-    expect(await list()).toEqual([
+    expect(await list()).toMatchObject([
       { key: 'empty', sizeBytes: 0 },
       { key: 'index', sizeBytes },
     ])

@@ -11,6 +11,7 @@ import { nodeDisk } from '../../../src/ports/node/disk.ts'
 import { nodeRandom } from '../../../src/ports/node/random.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { layoutVersion } from '../../../src/server/storage/newer-formats.ts'
 import { OwnHead } from '../../../src/cli/tool/tsdb/head.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 
@@ -124,7 +125,7 @@ describe('storage of one machine', () => {
     const word = (value, at) => (bytes) => void bytes.writeUInt32LE(value, at)
     const json = (value) => () => Buffer.from(JSON.stringify(value))
     const rows = [
-      [join(own, 'layout.json'), json({ version: 2, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
+      [join(own, 'layout.json'), json({ version: layoutVersion + 1, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
       [find('snapshot-'), word(4, 4), 'it has version 4 of its format, and this program reads 3. Start the Promhive that wrote it, or a newer one'],
       [find('.log'), word(3, 4), 'has version 3'],
       [join(own, 'takeover.json'), json({ version: 3 }), 'has version 3'],
