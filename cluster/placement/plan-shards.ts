@@ -133,21 +133,28 @@ function levelOut(
   const moved = rows.slice()
   const leaving = new Map<number, number>()
   const load = (node: NodeId): number => shards.get(node)! - (leaving.get(node) ?? 0)
-  for (let moves = 0; moves < learningMax * hosts.length; moves++) {
+  // the replica that is removed in the end must be on the fuller node, or the shard would move back and forth forever
+  const canMove = (row: TableRow, from: NodeId, to: NodeId): boolean =>
+    row.learning.length === 0 &&
+    row.ready.includes(from) &&
+    placeFor(row, [to]) !== undefined &&
+    mostDispensable([...row.ready, to], zones, shards) === from
+  /** Zones may allow no move from the fullest node to the emptiest, so the next best pairs are tried too. */
+  const nextMove = (): Readonly<{ shard: number; from: NodeId; to: NodeId }> | null => {
     const byLoad = hosts.toSorted((a, b) => load(a) - load(b) || a - b)
-    const [least, most] = [byLoad[0]!, byLoad.at(-1)!]
-    if (load(most) - load(least) < 2) break
-    // the replica that is removed in the end must be on the fullest node, or the shard would move back and forth forever
-    const shard = moved.findIndex(
-      ({ ready, learning }, i) =>
-        learning.length === 0 &&
-        ready.includes(most) &&
-        placeFor(moved[i]!, [least]) !== undefined &&
-        mostDispensable([...ready, least], zones, shards) === most,
-    )
-    if (shard < 0) break
-    moved[shard] = learn(moved[shard]!, least)
-    leaving.set(most, (leaving.get(most) ?? 0) + 1)
+    for (const from of byLoad.toReversed()) {
+      for (const to of byLoad.filter((node) => load(from) - load(node) >= 2)) {
+        const shard = moved.findIndex((row) => canMove(row, from, to))
+        if (shard >= 0) return { shard, from, to }
+      }
+    }
+    return null
+  }
+  for (let moves = 0; moves < learningMax * hosts.length; moves++) {
+    const move = nextMove()
+    if (move === null) break
+    moved[move.shard] = learn(moved[move.shard]!, move.to)
+    leaving.set(move.from, (leaving.get(move.from) ?? 0) + 1)
   }
   return leaving.size > 0 ? moved : rows
 }

@@ -49,6 +49,22 @@ it('a draining node keeps its replicas until others have them', () => {
   expect(loads(settle(table(nodes, rows)))).toEqual([3, 3, 0])
 })
 
+it('nodes that join one after the other get as many replicas as the others in their zone', () => {
+  const zones = fc.array(fc.constantFrom('a', 'b', 'c'), { minLength: 2, maxLength: 9 })
+  fc.assert(
+    fc.property(zones, fc.constantFrom(4, 16, 32), fc.constantFrom(1, 2, 3), (all, shards, copies) => {
+      const nodes = all.map((zone, i) => ({ number: i + 1, zone }))
+      let now = table(nodes.slice(0, 1), Array(shards).fill([[1]]), { copies })
+      for (let count = 2; count <= nodes.length; count++) now = settle({ ...now, nodes: table(nodes.slice(0, count), []).nodes })
+      for (const zone of new Set(all)) {
+        const inZone = loads(now).filter((_, i) => all[i] === zone)
+        expect(Math.max(...inZone) - Math.min(...inZone)).toBeLessThanOrEqual(1)
+      }
+    }),
+    { seed: 1, numRuns: process.env['LONG'] === '1' ? 2_000 : 30 },
+  )
+})
+
 it('replicas lie in different zones', () => {
   const nodes = [1, 2, 3, 4].map((number) => ({ number, zone: number < 3 ? 'a' : 'b' }))
   const { rows } = settle(
