@@ -1,5 +1,6 @@
 // Routes a query to one replica of each shard and collects the responses. It prefers the shard leader, which applies each record before the
 // writer gets its ack and therefore has all acknowledged samples. Any other replica must first catch up to the end of the log.
+// A replica in this node's zone is worth that wait, because traffic between zones is slower and often charged for.
 //
 // If all in-sync replicas of a shard fail, it polls all nodes for their view of the hive and tries again. Now nodes that are partitioned
 // from NATS may respond too, if they have every record that any node knows of. Partial replicas are the last resort. Unreadable shards and
@@ -9,7 +10,7 @@ import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
-import { decodeTable, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
+import { decodeTable, nodeOf, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/shared/operations.ts'
@@ -55,7 +56,8 @@ const probeMs = 500
 const pingEveryMs = 5_000
 const pingWaitMs = 250
 
-type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean }
+/** `isByZone`: the node was preferred for its zone to a better replica of some shard. */
+type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean; isByZone?: boolean }
 /** The merged views of all nodes that responded to a poll. */
 type View = Readonly<{
   /** By shard: the highest offset that a query may already have seen. */
@@ -92,6 +94,8 @@ export class HiveHolders implements SeriesHolders {
   readonly #polledMs = new Map<number, number>()
   /** Unavailable shards. Queries skip them until one of their nodes is alive again or responds to a ping. */
   readonly #lost = new Set<number>()
+  /** Zones are ignored for a while after a replica that was chosen for its zone has failed, as it does when NATS does not respond. */
+  #zonesIgnoredUntilMs = -Infinity
   #pingedMs = -Infinity
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
@@ -151,7 +155,7 @@ export class HiveHolders implements SeriesHolders {
       open = []
       const outcomes = await Promise.allSettled(shares.map((share) => this.#request(share, view, operation, request, signal)))
       outcomes.forEach((outcome, i) => {
-        const { node, shards } = shares[i]!
+        const { node, shards, isByZone = false } = shares[i]!
         if (outcome.status === 'fulfilled') {
           // A new log may have started during the request. If that makes a shard unusable, query the others again without it.
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
@@ -167,7 +171,9 @@ export class HiveHolders implements SeriesHolders {
         }
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
-        failures.set(node, reason.message)
+        if (isByZone) this.#zonesIgnoredUntilMs = this.#clock.monotonicMs() + absentPeerMs
+        // That node may still answer for the shards that it leads
+        if (!isByZone || 'node' in reason.detail) failures.set(node, reason.message)
         if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
         appendAll(open, shards)
       })
@@ -380,14 +386,16 @@ export class HiveHolders implements SeriesHolders {
       const inSync = unfailed.filter((node) => view?.lacksSpooled.get(node)?.includes(shard) !== true)
       const left = inSync.length > 0 ? inSync : unfailed
       const hearing = left.filter((one) => view?.partitioned.has(one) !== true)
-      const node = this.#best(hearing.length > 0 ? hearing : left)
-      if (node === undefined) {
+      const best = this.#best(hearing.length > 0 ? hearing : left)
+      if (best === undefined) {
         without.push(shard)
         continue
       }
+      const node = (view === null && failures.size === 0 ? this.#inOwnZone([best, ...left]) : undefined) ?? best
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
       share.shards.push(shard)
+      if (node !== best) share.isByZone = true
       if (!this.#isLeader(shard, node)) share.isLookedUp = true
     }
     return { shares: [...shares.values()], without }
@@ -406,6 +414,15 @@ export class HiveHolders implements SeriesHolders {
     if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
+  }
+
+  /** The first live replica in this node's zone. None while the end of a log, which a follower needs, may be hard to look up. */
+  #inOwnZone(nodes: readonly NodeId[]): NodeId | undefined {
+    const { table, number, isPartitioned } = this.#membership
+    const zone = nodeOf(table, number)?.zone ?? ''
+    if (zone === '' || isPartitioned || this.#own.quietMs > partitionedMs) return undefined
+    if (this.#clock.monotonicMs() < this.#zonesIgnoredUntilMs) return undefined
+    return nodes.find((node) => nodeOf(table, node)?.zone === zone && this.#membership.isAlive(node) && this.#isReached(node))
   }
 
   #isReached(node: NodeId): boolean {

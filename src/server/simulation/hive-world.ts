@@ -47,6 +47,8 @@ type Place<T> = {
 export type HiveWorldOptions = Readonly<{
   shards: number
   chunkRangeMs: number
+  /** By the name of the node. Default: no zones. */
+  zones?: Readonly<Record<string, string>>
   isSending?: boolean
   work?: Work
   mistake?: Mistake
@@ -325,7 +327,7 @@ export class HiveWorld {
         directory: '/data/promhive',
         hive: 'h',
         name,
-        zone: '',
+        zone: this.#options.zones?.[name] ?? '',
         setDataAside: null,
         address: `http://${name}:80`,
         shards,
