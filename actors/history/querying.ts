@@ -91,6 +91,14 @@ export class HistoryQueries {
     }
   }
 
+  /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
+  async unreadFromMs(query: QueryRequest): Promise<number> {
+    const scope = await this.#scope(query.bucket)
+    const { partner = [], other = [] } = this.#sources(scope, -Infinity)
+    const read = query.form === 'vector' ? other : [...other, ...partner]
+    return Math.max(scope.ownUntilMs, largest(read.map(({ endMs }) => endMs + 1)))
+  }
+
   /** The label sets of series that match at least one selector; they may repeat. */
   async series(request: ListRequest, signal?: Cancellation): Promise<Readonly<{ series: readonly Labels[]; lacks: readonly string[] }>> {
     const found = await this.#list('series', request, {}, signal)

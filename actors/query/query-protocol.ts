@@ -4,7 +4,7 @@ import type { Histogram } from '../../src/model/histogram.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
-import type { HiddenSteps, Leaf, PackedLeafResult, QueryCost } from '../../src/promql/engine.ts'
+import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../src/promql/engine.ts'
 
 /** A query for a storage worker. */
 export type QueryRequest = Readonly<{
@@ -15,9 +15,9 @@ export type QueryRequest = Readonly<{
   stepMs: number
   /**
    * The form of the result. `json` is the API's `data` as bytes, and `columns` is the same with a column for each series of a range query.
-   * `vector` is for rules, and `cost` is only an estimate.
+   * `vector` is for rules, `cost` is only an estimate, and `plan` evaluates the query to report where its operations have run.
    */
-  form: 'json' | 'columns' | 'vector' | 'cost'
+  form: 'json' | 'columns' | 'vector' | 'cost' | 'plan'
   /** Limit of series in the response; 0 = none. */
   limit: number
   stats: 'none' | 'basic' | 'all'
@@ -32,6 +32,8 @@ export type QueryRequest = Readonly<{
   defaultSubqueryStepMs: number
   /** See `PlanOptions`. */
   plainLeaves?: boolean
+  /** See `ScheduleOptions`. Default: nothing is pushed down. */
+  pushdownFromMs?: number
   promql: PromqlFeatures
   /** Matchers that restrict the query to a tenant's series. */
   scope?: readonly Matcher[] | undefined
@@ -70,6 +72,8 @@ export type QueryResponse = Timings &
   Readonly<{ truncated: boolean; warnings: readonly string[]; infos: readonly string[] }>
 /** The response for the form `cost`. */
 export type CostResponse = Timings & Readonly<{ cost: QueryCost; warnings: readonly string[] }>
+/** The response for the form `plan`: a QueryPlan (protocols/http/query-plan.ts) as JSON. */
+export type PlanResponse = Timings & Readonly<{ plan: string; warnings: readonly string[] }>
 export type VectorResponse = Timings &
   Readonly<{
     labels: readonly Labels[]
@@ -77,10 +81,11 @@ export type VectorResponse = Timings &
     histograms: readonly (Histogram | null)[] | null
     warnings: readonly string[]
   }>
+export type FinalResponse = QueryResponse | VectorResponse | CostResponse | PlanResponse
 
 /** Leaves that every worker runs, with the budget of the request. `remote`: for each leaf, the series of other servers. */
 export type LeavesRequest = Readonly<{
-  leaves: readonly Leaf[]
+  leaves: readonly ExtendedLeaf[]
   request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
   remote?: readonly (readonly RemoteColumns[])[]
   /** Sent by nodes of earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
@@ -105,5 +110,4 @@ export type ProvideRequest = Readonly<{
 }>
 /** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
-  | Readonly<{ kind: 'leaves'; id: number; leaves: readonly Leaf[] }>
-  | Readonly<{ kind: 'answer'; answer: QueryResponse | VectorResponse | CostResponse }>
+  Readonly<{ kind: 'leaves'; id: number; leaves: readonly ExtendedLeaf[] }> | Readonly<{ kind: 'answer'; answer: FinalResponse }>

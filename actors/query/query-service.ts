@@ -3,6 +3,7 @@
 // holders of series, and one worker combines their results.
 //
 //   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
+import type { QueryPlan } from '../../protocols/http/query-plan.ts'
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { releasePages } from '../../src/base/shared-pages.ts'
@@ -30,7 +31,9 @@ import type { QueryCost } from '../../src/promql/engine.ts'
 import type {
   BucketOptions,
   CostResponse,
+  FinalResponse,
   LeavesRequest,
+  PlanResponse,
   QueryRequest,
   QueryResponse,
   SampleCounts,
@@ -183,7 +186,7 @@ export class QueryService {
 
   async instant(query: QueryInput & Readonly<{ timeMs: number }>, signal: Cancellation): Promise<QueryAnswer> {
     const range = { startMs: query.timeMs, endMs: query.timeMs, stepMs: 0 }
-    return this.#json(await this.#withEstimate(this.#request(query, range, 'json'), query, signal), query, signal)
+    return this.#forClient<QueryResponse>(await this.#withEstimate(this.#request(query, range, 'json'), query, signal), query, signal)
   }
 
   async range(
@@ -191,7 +194,7 @@ export class QueryService {
     signal: Cancellation,
   ): Promise<QueryAnswer> {
     const request = this.#request(query, query, query.asColumns ? 'columns' : 'json')
-    return this.#json(await this.#withEstimate(request, query, signal), query, signal)
+    return this.#forClient<QueryResponse>(await this.#withEstimate(request, query, signal), query, signal)
   }
 
   /** Estimates what a query would read, from a few series of each selector. @param range stepMs is 0 for an instant query. */
@@ -203,6 +206,16 @@ export class QueryService {
     const request = { ...this.#request(query, range, 'cost'), seriesMax: 0, samplesReadMax: 0 }
     const { cost, warnings } = await this.#run<CostResponse>(request, null, signal)
     return { estimate: cost, warnings }
+  }
+
+  /** Evaluates a query, and returns where its operations have run instead of its result. @param range stepMs is 0 for an instant query. */
+  async explain(
+    query: QueryInput,
+    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    signal: Cancellation,
+  ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>> {
+    const { plan, warnings } = await this.#forClient<PlanResponse>(this.#request(query, range, 'plan'), query, signal)
+    return { plan: JSON.parse(plan) as QueryPlan, warnings }
   }
 
   /** Adds an estimate to the request if the response is to show it next to the actual cost. */
@@ -271,11 +284,11 @@ export class QueryService {
     }
   }
 
-  async #json(
+  async #forClient<T extends FinalResponse>(
     request: QueryRequest,
     { origin, partialResponse = true, isStreamed = false }: QueryInput,
     signal: Cancellation,
-  ): Promise<QueryAnswer> {
+  ): Promise<T> {
     const { clientIp: clientIP, method, path, span } = origin
     const { clock } = this.#options
     const cancel = new Cancel()
@@ -284,7 +297,7 @@ export class QueryService {
     else signal.addEventListener('abort', gone, { once: true })
     const id = this.running.enter(request.query, clientIP, clock.nowMs(), cancel)
     try {
-      return await this.#run<QueryResponse>(
+      return await this.#run<T>(
         { ...request, partialResponse, isStreamed },
         { httpRequest: { clientIP, method, path }, span: span ?? null },
         cancel,
@@ -296,11 +309,7 @@ export class QueryService {
   }
 
   /** Runs the query when there is memory and a concurrency slot for it, and records how it went. */
-  async #run<T extends QueryResponse | VectorResponse | CostResponse>(
-    request: QueryRequest,
-    origin: QueryOrigin | null,
-    signal: Cancellation,
-  ): Promise<T> {
+  async #run<T extends FinalResponse>(request: QueryRequest, origin: QueryOrigin | null, signal: Cancellation): Promise<T> {
     const { clock, workers } = this.#options
     const asked = clock.monotonicMs()
     const priority = priorityOf(request, origin)
@@ -348,12 +357,7 @@ export class QueryService {
    * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot and its memory once it
    * has stopped.
    */
-  #answered<T extends QueryResponse | VectorResponse | CostResponse>(
-    request: QueryRequest,
-    leave: () => void,
-    reservation: Reservation,
-    span: Span | null,
-  ): Promise<T> {
+  #answered<T extends FinalResponse>(request: QueryRequest, leave: () => void, reservation: Reservation, span: Span | null): Promise<T> {
     return new Promise((resolve, reject) => {
       const canceled = (): void => reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       // After its deadline, the worker may be busy with other queries, and the caller must not wait for that
@@ -408,9 +412,16 @@ export class QueryService {
   }
 
   /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
-  #withStream<T extends QueryResponse | VectorResponse | CostResponse>(response: T, worker: number, reservation: Reservation): T {
+  #withStream<T extends FinalResponse>(response: T, worker: number, reservation: Reservation): T {
     if (!('isLast' in response) || response.isLast) return response
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
+  }
+
+  /** A pushdown may run a leaf more than once, which is cheap only in the storage. The history thread and older nodes apply none. */
+  async #pushdownFromMs(request: QueryRequest): Promise<number> {
+    const { remote, history } = this.#options
+    if (request.plainLeaves === true || remote?.isOn === true) return Infinity
+    return history === undefined ? -Infinity : history.unreadFromMs(request)
   }
 
   async #inStages<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
@@ -418,7 +429,8 @@ export class QueryService {
     const warnings = new Set<string>()
     const lacks = new Set<string>()
     const coordinator = this.#turn++ % workers.count
-    let stage = await workers.request(coordinator, operations.queryStart, request, signal)
+    const pushdownFromMs = await this.#pushdownFromMs(request)
+    let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
     try {
       while (stage.kind === 'leaves') {
@@ -470,7 +482,7 @@ export class QueryService {
 }
 
 /** Whether a response keeps its memory reserved while it is sent. A smaller one fits into the buffer of a socket. */
-function isLarge(response: QueryResponse | VectorResponse | CostResponse): boolean {
+function isLarge(response: FinalResponse): boolean {
   return 'data' in response && (!response.isLast || response.data.length > 1 || response.data[0]!.length > 64 << 10)
 }
 

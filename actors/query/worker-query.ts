@@ -11,12 +11,14 @@ import type { Expr } from '../../src/promql/ast.ts'
 import {
   Budget,
   Evaluation,
+  LeafSchedule,
   sampledLeaves,
   leafSteps,
   leavesSteps,
   unpackedBytes,
   packLeafResult,
   plan,
+  pushdownSteps,
   unpackLeafResult,
   vectorSamplesOf,
   withoutSteps,
@@ -36,16 +38,17 @@ import { remotePart } from '../remote-read/series-part.ts'
 import { mergedSource, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
 import type {
   CostResponse,
+  FinalResponse,
   LeafOverlay,
   LeavesRequest,
   ProvideRequest,
   QueryRequest,
-  QueryResponse,
   ResponsePiece,
   SampleCounts,
   StageResponse,
   VectorResponse,
 } from './query-protocol.ts'
+import { Explanation } from './explanation.ts'
 import { writeCost, writeStats } from './stats-json.ts'
 import { ResponseWriter } from './response-writer.ts'
 import type { SharedPages } from '../../src/base/shared-pages.ts'
@@ -65,7 +68,10 @@ type Coordinated = {
   budget: Budget
   memory: MemoryAccount
   pages: SharedPages
-  stage: number
+  /** Null unless the query runs in stages and is evaluated. */
+  schedule: LeafSchedule | null
+  /** Null unless the form is `plan`. */
+  explanation: Explanation | null
   timing: Timing
   /** The current request. Cancelling it cancels the work. */
   context: RequestContext
@@ -111,7 +117,10 @@ export function queryRequests({
     },
     queryStart(request, context) {
       const query = begin(request, context, null)
-      return serve(query, nextSteps(query))
+      const { planned, evaluation, budget } = query
+      const { form, pushdownFromMs = Infinity } = request
+      if (form !== 'cost') query.schedule = new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
+      return serve(query, nextSteps(query, form === 'cost' ? sampledLeaves(planned) : []))
     },
     *runLeaves({ leaves, request, remote, localFromMs }, context) {
       const view = head.views.open()
@@ -127,7 +136,8 @@ export function queryRequests({
           const source =
             elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, setup.shardsTotal, isMeant)], localFromMs?.[i])
           const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
-          const result = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
+          const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
+          const result = yield* pushdownSteps(leaf, plain, budget)
           packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
           if (budget.takePause()) yield
         }
@@ -161,7 +171,8 @@ export function queryRequests({
     const memory = queryMemory.open(id)
     const budget = budgetOf(request, memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
-    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, stage: 0, timing, context, hidden: [], writer: null, continues: false } // prettier-ignore
+    const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
+    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false } // prettier-ignore
     return query
   }
 
@@ -190,7 +201,7 @@ export function queryRequests({
   }
 
   /** Evaluates a query whose series are all in this worker. */
-  function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<QueryResponse | VectorResponse | CostResponse>> {
+  function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<FinalResponse>> {
     const { request, planned, evaluation, budget, timing, context } = query
     const source = sourceOf(view, context)
     for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
@@ -213,37 +224,35 @@ function* provideSteps(
   // The request would keep the results alive until it ends, although they have been merged
   results.length = overlays.length = 0
   query.evaluation.settleMemory()
-  query.stage++
-  return yield* nextSteps(query)
+  return yield* nextSteps(query, [])
 }
 
 function* mergeSteps(query: Coordinated, results: ProvideRequest['results'], overlays: LeafOverlay[]): Steps<void> {
-  const { request, planned, evaluation, budget } = query
+  const { schedule, explanation, evaluation, budget } = query
   for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
-  const isEstimate = request.form === 'cost'
-  const leaves = isEstimate ? planned.leaves.keys() : planned.stages[query.stage]!
-  for (const [i, leaf] of Array.from(leaves).entries()) {
+  explanation?.noteStage(results.length)
+  for (const i of (schedule?.stage ?? query.planned.leaves).keys()) {
     budget.poll()
     if (budget.takePause()) yield
-    const local = results.map((of) => unpackLeafResult(of[i]!))
+    const packed = results.map((of) => of[i]!)
     const overlay = overlays[i]
+    explanation?.noteRun(schedule!.stage[i]!, packed.length, [...packed, ...(overlay?.results ?? [])])
+    const local = packed.map(unpackLeafResult)
     const ofLeaf = overlay === undefined ? local : overlaid(local, overlay.steps, overlay.results.map(unpackLeafResult))
-    if (isEstimate) evaluation.count(leaf, ofLeaf)
-    else evaluation.provide(leaf, ofLeaf)
+    if (schedule === null) evaluation.count(i, ofLeaf)
+    else schedule.provide(i, ofLeaf)
   }
 }
 
-/** Returns the leaves of the next stage, or the response. */
-function* nextSteps(query: Coordinated): Steps<WorkerResponse<StageResponse>> {
-  const { id, request, planned, evaluation, stage, timing, context } = query
-  const isEstimate = request.form === 'cost'
-  if (isEstimate && (stage > 0 || planned.leaves.length === 0))
-    return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
-  const leaves = isEstimate ? sampledLeaves(planned) : planned.stages[stage]?.map((leaf): Leaf => evaluation.leaf(leaf))
-  if (leaves !== undefined) {
+/** Returns the leaves of the next stage, or the response. @param sampled for an estimate, the leaves that have yet to run. */
+function* nextSteps(query: Coordinated, sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
+  const { id, request, schedule, evaluation, timing, context } = query
+  const leaves = schedule === null ? sampled : yield* schedule.nextSteps()
+  if (leaves.length > 0) {
     query.continues = true
     return { body: { kind: 'leaves', id, leaves } }
   }
+  if (schedule === null) return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
   const response = yield* responseSteps(query)
   return { ...response, body: { kind: 'answer', answer: response.body } }
 }
@@ -326,7 +335,7 @@ function planOf(request: QueryRequest): Plan {
 }
 
 /** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */
-function* responseSteps(query: Coordinated): Steps<WorkerResponse<QueryResponse | VectorResponse>> {
+function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>> {
   const { request, timing, memory, pages, context } = query
   const whole = yield* query.evaluation.resultSteps()
   const result = { ...whole, value: withoutSteps(whole.value, query.hidden) }
@@ -334,6 +343,10 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<QueryResponse 
   const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
   const prepareMs = timing.preparedMs - timing.startedMs
   const evalMs = timing.evaluatedMs - timing.preparedMs
+  if (query.explanation !== null) {
+    const plan = JSON.stringify(query.explanation.result(query.schedule?.tasks ?? []))
+    return { body: { plan, warnings, prepareMs, evalMs, sortMs: 0, samples: sampleCounts(request, result) } }
+  }
   if (request.form === 'vector') {
     const { value } = result
     if (value.kind !== 'vector' && value.kind !== 'scalar')

@@ -29,6 +29,8 @@ export const limits = {
   queryPointsMax: 11_000,
   queryTimeoutMs: 120_000,
   querySamplesMax: 50_000_000,
+  /** Memory of the sides of joins that one request sends to the shards. The coordinator evaluates further joins itself. */
+  joinSidesBytesMax: 16 << 20,
   /** Size of a request with alerts or a silence for an Alertmanager. */
   alertsBodyBytesMax: 64 << 20,
   /** Size of all silences of an Alertmanager together, as they are stored. */

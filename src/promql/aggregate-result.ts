@@ -17,6 +17,7 @@ import type { Annotations } from './annotations.ts'
 import type { AggregateOp, Span } from './ast.ts'
 import type { Budget } from './budget.ts'
 import {
+  createdAt,
   dropsName,
   emptyVector,
   floatSample,
@@ -113,6 +114,19 @@ export function aggregateVector(
   annotations: Annotations,
   budget: Budget,
 ): Vector {
+  return finishPart(accumulated(op, input, names, without, span, annotations, budget), op, null, span, annotations, budget)
+}
+
+/** The partial result of an aggregation of these series. */
+export function accumulated(
+  op: AccumulatedOp,
+  input: Vector,
+  names: readonly string[],
+  without: boolean,
+  span: Span,
+  annotations: Annotations,
+  budget: Budget,
+): PartialAggregate {
   if (groupsByMetadata(names, without)) settleNames(input)
   const accumulator = new Accumulator(op, input.steps, new Grouping(names, without), span, annotations, budget)
   for (let i = 0; i < input.length; i++) {
@@ -124,9 +138,10 @@ export function aggregateVector(
       input.presence,
       i * input.steps,
       input.histograms === null ? null : input.histograms[i]!,
+      createdAt(input, i),
     )
   }
-  return finishPart(accumulator.part(), op, null, span, annotations, budget)
+  return accumulator.part()
 }
 
 export function isAccumulated(op: AggregateOp): op is AccumulatedOp {

@@ -5,6 +5,7 @@
 // A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have theirs.
 // A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a range function, operators with
 // scalars, functions of single series, and aggregations that can be divided (sum, avg, min, max, count, group, topk, bottomk).
+// With several shards, further nodes are pushed down with a leaf while the query runs, such as label_replace and joins (leaf-schedule.ts).
 // Leaves and their results are plain data in typed columns, so they can be sent to other threads.
 // `packLeafResult` makes sure that label strings are not copied for each series.
 //
@@ -29,6 +30,8 @@ import { finished, type Steps } from './steps.ts'
 export { Annotations } from './annotations.ts'
 export { Budget, type BudgetOptions } from './budget.ts'
 export { Evaluation, type QueryCost } from './evaluate.ts'
+export { LeafSchedule } from './leaf-schedule.ts'
+export { pushdownSteps, type ExtendedLeaf } from './leaf/pushdown.ts'
 export { sampledLeaves } from './cost.ts'
 export { withoutSteps, type HiddenSteps } from './hidden-steps.ts'
 export { leafSteps, runLeaf, type Leaf, type LeafResult } from './leaf/leaf.ts'

@@ -1,26 +1,19 @@
 // Evaluates the part of a plan that is not done next to the data: merges the results of leaves, and computes functions, operators, and
 // aggregations that cannot be divided.
 // Each node is evaluated once for all its steps, and its value is dropped after its last use.
-import { multiply } from '../model/histogram-arithmetic.ts'
+import { PromhiveError } from '../base/errors.ts'
 import { compareLabels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
-import { histogramFunctions } from './functions/quantile.ts'
 import { aggregateVector, finishPart, isAccumulated } from './aggregate-result.ts'
 import type { AccumulatedOp } from './aggregation.ts'
-import { Annotations } from './annotations.ts'
+import { Annotations, type Annotation } from './annotations.ts'
 import { executionError, type Budget } from './budget.ts'
 import { histogramFraction, histogramQuantile, histogramQuantiles } from './functions/histogram.ts'
 import { addInfo } from './functions/info.ts'
 import {
   absentSteps,
-  clamp,
   evaluationTimes,
   floatFunction,
-  labelJoin,
-  labelReplace,
-  mapFloats,
-  mapHistograms,
-  round,
   sortByLabel,
   sortByValue,
   toScalar,
@@ -31,19 +24,17 @@ import { RangeRunner } from './functions/range.ts'
 import { traitsOf } from './functions/signatures.ts'
 import type { Leaf, LeafResult, RawSeries } from './leaf/leaf.ts'
 import { addTo, groupOrder, mergeLeafResults } from './leaf/merge.ts'
-import { setOperation, vectorOperation, type BinaryContext } from './matching.ts'
 import { maxOf, minOf, scalarOperation } from './operators.ts'
+import type { Chain } from './plan/chains.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
-import { scalarVectorOperation } from './scalar-operation.ts'
+import { applyOperation, seriesOperationOf, withDistinctSeries, type Operand, type SeriesOperation } from './series-operations.ts'
 import { finished, type Steps } from './steps.ts'
 import { columnsOfRow, mergeSubqueryRead } from './subquery.ts'
 import { rowSeries, sortedRows, type QueryResult, type QueryValue } from './result.ts'
 import {
   dropsName,
-  duplicateText,
   emptyVector,
-  hasDuplicates,
   mergeDuplicates,
   nextRow,
   pushRow,
@@ -67,6 +58,11 @@ type StepStats = { samples: Float64Array; read: Float64Array }
 
 type Evaluated = { value: Value; samples: number; stats: StepStats; uses: number }
 
+/** Which part of a leaf's result is the value of a node. */
+type LeafPart = Readonly<{ leaf: number; part: number }>
+/** A node that the shards have evaluated. The last one of a chain has the result; the others have only annotations. */
+type Pushed = LeafPart | Readonly<{ annotations: readonly Annotation[] }>
+
 /** Number of series that all selectors of a query have found, and of samples that were read from them. */
 export type QueryCost = Readonly<{ seriesTouched: number; samplesRead: number }>
 
@@ -75,12 +71,17 @@ export type QueryCost = Readonly<{ seriesTouched: number; samplesRead: number }>
  *
  *   for each stage of plan.stages:  leaf(i) → run it somewhere, on every shard → provide(i, results)
  *   result()
+ *
+ * With several shards, a LeafSchedule chooses the stages instead.
  */
 export class Evaluation {
   readonly #plan: Plan
   readonly #budget: Budget
-  readonly #annotations = new Annotations()
-  readonly #leafResults = new Map<number, LeafResult>()
+  #annotations = new Annotations()
+  /** Annotations of operands that were evaluated early. They are added in their turn, because the last position of a text counts. */
+  readonly #earlyAnnotations = new Map<Node, Annotations>()
+  readonly #leafResults = new Map<number, Readonly<{ leaf: Leaf; result: LeafResult }>>()
+  readonly #pushed = new Map<Node, Pushed>()
   readonly #evaluated = new Map<Node, Evaluated>()
   readonly #uses = new Map<Node, number>()
   #seriesTouched = 0
@@ -106,19 +107,44 @@ export class Evaluation {
     return { ...leaf, work: { ...leaf.work, call: { ...leaf.work.call, params: values } } }
   }
 
-  /** Takes the results of a leaf from all shards. */
-  provide(index: number, results: readonly LeafResult[]): void {
-    const leaf = this.#plan.leaves[index]!.leaf
-    const merged = mergeLeafResults(leaf, results, this.#budget)
-    this.count(index, [merged])
-    this.#leafResults.set(index, merged)
+  /** Takes the results of a leaf from all shards. @param chain the nodes that the shards have evaluated as well. */
+  provide(index: number, results: readonly LeafResult[], chain: Chain | null = null): void {
+    let { leaf } = this.#plan.leaves[index]!
+    if (chain !== null) {
+      const { base, links, top } = chain
+      const nodes = [base, ...links.map(({ node }) => node)]
+      if (top !== null) leaf = { ...leaf, wantsVector: false, aggregates: [top.aggregate] }
+      this.#pushed.set(top?.node ?? nodes.pop()!, { leaf: index, part: top === null ? -1 : 0 })
+      nodes.forEach((node, i) => this.#pushed.set(node, { annotations: results.flatMap(({ pushdown }) => pushdown!.annotations[i]!) }))
+    }
+    const result = mergeLeafResults(leaf, results, this.#budget)
+    this.count(index, [result])
+    this.#leafResults.set(index, { leaf, result })
+  }
+
+  /**
+   * Evaluates a node early, to send its value to the shards. Its leaves must have been provided. Returns null if it fails: it then fails
+   * again in its turn, unless an earlier part of the query has an error too.
+   */
+  *operandSteps(node: Node): Steps<Operand | null> {
+    if (this.#evaluated.has(node)) return operandOf(this.#evaluate(node).value)
+    const annotations = this.#annotations
+    this.#earlyAnnotations.set(node, (this.#annotations = new Annotations()))
+    try {
+      return operandOf(yield* this.#childSteps(node))
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_EXECUTION') return null
+      throw thrown
+    } finally {
+      this.#annotations = annotations
+    }
   }
 
   /** Corrects the query's reservation to the values that are still needed. */
   settleMemory(): void {
     this.#budget.settle(() => {
       const live = new LiveMemory()
-      for (const result of this.#leafResults.values()) live.addLeaf(result)
+      for (const { result } of this.#leafResults.values()) live.addLeaf(result)
       for (const { value } of this.#evaluated.values()) {
         if (value.kind === 'vector') live.addVector(value.vector)
         else if (value.kind === 'raw') live.addRaw(value.series)
@@ -163,16 +189,26 @@ export class Evaluation {
    */
   *#childrenFirst(node: Node): Steps<void> {
     for (const child of childrenOf(node)) {
-      if (this.#evaluated.has(child)) continue
-      yield* this.#childrenFirst(child)
-      const evaluated = this.#evaluate(child)
-      if (evaluated.uses === 1) {
-        this.#budget.give(evaluated.samples)
-        evaluated.samples = 0
-      }
-      this.settleMemory()
-      if (this.#budget.takePause()) yield
+      this.#addEarlyAnnotations(child)
+      if (!this.#evaluated.has(child)) yield* this.#childSteps(child)
     }
+  }
+
+  *#childSteps(child: Node): Steps<Value> {
+    yield* this.#childrenFirst(child)
+    const evaluated = this.#evaluate(child)
+    if (evaluated.uses === 1) {
+      this.#budget.give(evaluated.samples)
+      evaluated.samples = 0
+    }
+    this.settleMemory()
+    if (this.#budget.takePause()) yield
+    return evaluated.value
+  }
+
+  #addEarlyAnnotations(node: Node): void {
+    const early = this.#earlyAnnotations.get(node)
+    if (early !== undefined && this.#earlyAnnotations.delete(node)) this.#annotations.merge(early)
   }
 
   #result(): QueryResult {
@@ -235,6 +271,7 @@ export class Evaluation {
 
   /** The value of a child. After its last use, its samples are no longer counted and its memory can be freed. */
   #use(node: Node, stats: StepStats | null): Value {
+    this.#addEarlyAnnotations(node)
     const evaluated = this.#evaluate(node)
     if (stats !== null && stats.samples.length === evaluated.stats.samples.length) {
       addTo(stats.samples, evaluated.stats.samples)
@@ -260,6 +297,10 @@ export class Evaluation {
 
   #compute(node: Node, stats: StepStats): Value {
     const { grid } = node
+    const pushed = this.#pushed.get(node)
+    if (pushed !== undefined) return this.#pushedValue(node, pushed, stats)
+    const operation = seriesOperationOf(node)
+    if (operation !== null) return { kind: 'vector', vector: this.#applied(node, operation, stats) }
     switch (node.kind) {
       case 'number':
         return { kind: 'scalar', values: new Float64Array(grid.steps).fill(node.value) }
@@ -281,24 +322,34 @@ export class Evaluation {
       case 'aggregate':
         return { kind: 'vector', vector: this.#aggregate(node, stats) }
       case 'negate':
-        return this.#negate(node, stats)
-      case 'binary':
-        return this.#binary(node, stats)
+        return { kind: 'scalar', values: this.#scalar(node.of, stats).map((x) => -x) }
+      case 'binary': {
+        const [left, right] = [this.#scalar(node.left, stats), this.#scalar(node.right, stats)]
+        const operate = scalarOperation(node.op)
+        return { kind: 'scalar', values: left.map((x, k) => operate(x, right[k]!)) }
+      }
       case 'call':
         return this.#call(node, stats)
     }
   }
 
-  #leafValue(node: Node & { kind: 'leaf' }, stats: StepStats): Value {
-    const result = this.#leafResults.get(node.leaf)
-    if (result === undefined) throw new Error(`BUG: leaf ${node.leaf} was not provided`)
+  #pushedValue(node: Node, pushed: Pushed, stats: StepStats): Value {
+    for (const child of childrenOf(node)) this.#use(child, stats)
+    if ('leaf' in pushed) return this.#leafValue(pushed, stats)
+    for (const annotation of pushed.annotations) this.#annotations.add(annotation)
+    return { kind: 'vector', vector: emptyVector(node.grid.steps) }
+  }
+
+  #leafValue(node: LeafPart, stats: StepStats): Value {
+    const provided = this.#leafResults.get(node.leaf)
+    if (provided === undefined) throw new Error(`BUG: leaf ${node.leaf} was not provided`)
+    const { leaf, result } = provided
     addTo(stats.samples, result.stats.samples)
     addTo(stats.read, result.stats.read)
-    if (node.part <= 0) for (const annotation of result.annotations) this.#annotations.add(annotation)
+    for (const annotation of result.annotations) this.#annotations.add(annotation)
     if (result.raw !== null) return { kind: 'raw', series: result.raw }
     if (node.part < 0) return { kind: 'vector', vector: result.vector! }
-    const aggregate = this.#plan.leaves[node.leaf]!.leaf.aggregates[node.part]!
-    if (node.part > 0) for (const annotation of result.annotations) this.#annotations.add(annotation)
+    const aggregate = leaf.aggregates[node.part]!
     const kept = result.kept[node.part]!
     if (kept !== null) return { kind: 'vector', vector: kept }
     const part = result.parts[node.part]!
@@ -378,70 +429,9 @@ export class Evaluation {
     return { kind: 'raw', series }
   }
 
-  #negate(node: Node & { kind: 'negate' }, stats: StepStats): Value {
-    const value = this.#use(node.of, stats)
-    if (value.kind === 'scalar') return { kind: 'scalar', values: value.values.map((x) => -x) }
-    if (value.kind !== 'vector') throw new Error(`BUG: cannot negate a ${value.kind}`)
-    const input = value.vector
-    this.#budget.reserve(input.values.byteLength)
-    const { delayedNameRemoval } = this.#plan.features
-    const histograms =
-      input.histograms === null
-        ? null
-        : input.histograms.map((row) => (row === null ? null : row.map((h) => (h === undefined ? undefined : multiply(h, -1)))))
-    const vector: Vector = {
-      ...input,
-      labels: delayedNameRemoval ? input.labels : input.labels.slice(),
-      values: input.values.map((x) => -x),
-      histograms,
-      namesPending: input.namesPending || !delayedNameRemoval,
-      dropNames: delayedNameRemoval ? new Uint8Array(input.length).fill(1) : null,
-    }
-    return { kind: 'vector', vector: delayedNameRemoval || vector.distinctWithoutNames ? vector : mergeDuplicates(vector, this.#budget) }
-  }
-
-  #binary(node: Node & { kind: 'binary' }, stats: StepStats): Value {
-    const { op, returnBool, matching, spans } = node
-    const left = this.#use(node.left, stats)
-    const right = this.#use(node.right, stats)
-    if (left.kind === 'scalar' && right.kind === 'scalar') {
-      const operation = scalarOperation(op)
-      return { kind: 'scalar', values: left.values.map((x, k) => operation(x, right.values[k]!)) }
-    }
-    const context: BinaryContext = {
-      op,
-      returnBool,
-      span: spans.list[0]!,
-      delayed: this.#plan.features.delayedNameRemoval,
-      annotations: this.#annotations,
-      budget: this.#budget,
-    }
-    if (left.kind === 'vector' && right.kind === 'vector') {
-      const sets = op === 'and' || op === 'or' || op === 'unless'
-      const operation = sets ? setOperation : vectorOperation
-      return { kind: 'vector', vector: this.#distinct(operation(left.vector, right.vector, matching!, context), sets) }
-    }
-    if (left.kind === 'vector' && right.kind === 'scalar')
-      return { kind: 'vector', vector: this.#distinct(scalarVectorOperation(left.vector, right.values, false, context), false) }
-    if (left.kind === 'scalar' && right.kind === 'vector')
-      return { kind: 'vector', vector: this.#distinct(scalarVectorOperation(right.vector, left.values, true, context), false) }
-    throw new Error(`BUG: operator ${op} between a ${left.kind} and a ${right.kind}`)
-  }
-
-  /**
-   * After an operation that removed names, series must still be distinct at each step; series with the same labels that never have samples
-   * at the same step become one.
-   * If names are kept, or removed later, this only merges rows with the same labels.
-   */
-  #distinct(vector: Vector, known: boolean): Vector {
-    if (known || this.#plan.features.delayedNameRemoval) return vector
-    if (!vector.namesPending || vector.distinctWithoutNames) return vector
-    return this.#failOrMerge(vector)
-  }
-  #failOrMerge(vector: Vector): Vector {
-    settleNames(vector)
-    if (vector.steps === 1 && hasDuplicates(vector, this.#budget)) throw executionError(duplicateText)
-    return mergeDuplicates(vector, this.#budget)
+  #applied(node: Node, operation: SeriesOperation, stats: StepStats): Vector {
+    const operands = childrenOf(node).map((child) => operandOf(this.#use(child, stats)))
+    return applyOperation(operation, operands, { ...this.#context(), annotations: this.#annotations })
   }
 
   // ── aggregations ──
@@ -500,10 +490,7 @@ export class Evaluation {
       const pick = func === 'max_of' ? maxOf : minOf
       return { kind: 'scalar', values: a.map((x, k) => pick(x, b[k]!)) }
     }
-    const vector = this.#vectorCall(node, stats, context)
-    if (!vector.namesPending || vector.distinctWithoutNames) return { kind: 'vector', vector }
-    if (func === 'distinct' && hasDuplicates(settleNames(vector), this.#budget)) throw executionError(duplicateText)
-    return { kind: 'vector', vector: this.#failOrMerge(vector) }
+    return { kind: 'vector', vector: withDistinctSeries(this.#vectorCall(node, stats, context), this.#budget) }
   }
 
   #vectorCall(node: Node & { kind: 'call' }, stats: StepStats, context: FunctionContext): Vector {
@@ -521,34 +508,14 @@ export class Evaluation {
       return histogramFraction(lower, upper, this.#vector(args[2]!, stats), spans.list[3]!, this.#annotations, context)
     }
     const first = this.#use(args[0]!, stats)
-    const each = floatFunction(func)
-    if (first.kind === 'scalar') {
-      // A calendar function without an argument uses the evaluation time
-      const out = toVector(
-        first.values.map((x) => each!(x)),
-        context,
-      )
-      return out
-    }
+    // A calendar function without an argument uses the evaluation time
+    if (first.kind === 'scalar') return toVector(first.values.map(floatFunction(func)!), context)
     if (first.kind !== 'vector') throw new Error(`BUG: ${func} of a ${first.kind}`)
     const input = first.vector
-    if (each !== undefined) return mapFloats(input, context, each)
-    if (histogramFunctions.has(func)) return mapHistograms(input, context, histogramFunctions.get(func)!)
     switch (func) {
-      case 'distinct':
-      case 'merged':
-        return input
       case 'absent':
       case 'absent_over_time':
         return absentSteps(input, matchers, this.#budget)
-      case 'clamp':
-        return clamp(input, scalarAt(1), scalarAt(2), context)
-      case 'clamp_min':
-        return clamp(input, scalarAt(1), null, context)
-      case 'clamp_max':
-        return clamp(input, null, scalarAt(1), context)
-      case 'round':
-        return round(input, args.length > 1 ? scalarAt(1) : null, context)
       case 'sort':
       case 'sort_desc':
       case 'sort_by_label':
@@ -557,10 +524,6 @@ export class Evaluation {
         return func === 'sort' || func === 'sort_desc'
           ? sortByValue(input, func === 'sort_desc', this.#budget)
           : sortByLabel(input, strings, func === 'sort_by_label_desc', this.#budget)
-      case 'label_replace':
-        return labelReplace(input, strings, context)
-      case 'label_join':
-        return labelJoin(input, strings, context)
       case 'timestamp':
         return evaluationTimes(input, own.startMs, own.stepMs, context)
       case 'start_timestamp':
@@ -576,6 +539,11 @@ export class Evaluation {
         throw new Error(`BUG: function ${func} is not implemented`)
     }
   }
+}
+
+function operandOf(value: Value): Operand {
+  if (value.kind === 'string' || value.kind === 'raw') throw new Error(`BUG: a ${value.kind} is no operand`)
+  return value.kind === 'scalar' ? value.values : value.vector
 }
 
 function sum(of: Float64Array): number {

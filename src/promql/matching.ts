@@ -7,6 +7,7 @@ import { executionError, type Budget } from './budget.ts'
 import { changesMetric, histogramOperation, isComparison, scalarOperation } from './operators.ts'
 import {
   absent,
+  createdAt,
   dropsName,
   duplicateText,
   emptyVector,
@@ -31,6 +32,8 @@ export type BinaryContext = Readonly<{
   delayed: boolean
   annotations: Annotations
   budget: Budget
+  /** Gets the labels of the result of each pair of matching series, also if a comparison drops it. */
+  onMatch?: (labels: Labels) => void
 }>
 
 /** The labels that have to be equal on both sides, as a key. */
@@ -89,7 +92,7 @@ class ResultRows {
     this.#strict = strict
   }
   /** The row for a series with these labels: an existing one, or a new one. */
-  row(labels: Labels, dropName: boolean): number {
+  row(labels: Labels, dropName: boolean, createdUs: number | null = null): number {
     const { vector } = this
     const key = labelsKey(labels)
     const known = this.#rows.get(key)
@@ -98,7 +101,7 @@ class ResultRows {
     const base = nextRow(vector, this.#budget)
     vector.presence.fill(absent, base, base + vector.steps)
     const row = vector.length
-    pushRow(vector, labels, null, dropName)
+    pushRow(vector, labels, null, dropName, createdUs)
     this.#rows.set(key, row)
     return row
   }
@@ -134,7 +137,7 @@ class ResultRows {
       const base = out.length * steps
       out.values.set(vector.values.subarray(row * steps, (row + 1) * steps), base)
       out.presence.set(vector.presence.subarray(row * steps, (row + 1) * steps), base)
-      pushRow(out, vector.labels[row]!, vector.histograms === null ? null : vector.histograms[row]!, dropsName(vector, row))
+      pushRow(out, vector.labels[row]!, vector.histograms?.[row] ?? null, dropsName(vector, row), createdAt(vector, row))
     }
     return out
   }
@@ -229,7 +232,7 @@ function copyWhere(
       histograms[k] = own![k]!
     }
   }
-  if (any) pushRow(out, from.labels[i]!, histograms, dropsName(from, i))
+  if (any) pushRow(out, from.labels[i]!, histograms, dropsName(from, i), createdAt(from, i))
 }
 
 /** Arithmetic, comparison and trim operators between vectors. */
@@ -383,12 +386,13 @@ class Join {
     const a = i * steps
     const b = j * steps
     let target: Target | null = null
+    const hasFill = this.#fillOne !== null || this.#fillMany !== null
     const plain = many.histograms === null && one.histograms === null && !this.#trims
     for (let k = 0; k < steps; k++) {
       if (one.presence[b + k] === absent) continue
       if (covered !== null) covered[k] = 1
       if (many.presence[a + k] === absent) continue
-      target ??= this.#target(many.labels[i]!, one.labels[j]!, this.#manyOf[i]!)
+      target ??= this.#target(many.labels[i]!, one.labels[j]!, this.#manyOf[i]!, hasFill ? null : createdAt(many, i))
       if (plain) this.#setFloat(target, k, many.values[a + k]!, one.values[b + k]!)
       else
         this.#set(
@@ -430,7 +434,7 @@ class Join {
   }
 
   /** The labels of the result of two series, and what is needed to detect duplicates. */
-  #target(many: Labels, one: Labels, signatureNumber: number): Target {
+  #target(many: Labels, one: Labels, signatureNumber: number, createdUs: number | null = null): Target {
     const { op, returnBool, delayed } = this.#context
     const { cardinality, on } = this.#matching
     let labels = (returnBool && !delayed) || changesMetric(op) ? withoutMetadata(many) : many
@@ -446,7 +450,8 @@ class Join {
       inserted = this.#inserted.get(key) ?? null
       if (inserted === null) this.#inserted.set(key, (inserted = new Uint8Array(this.#steps)))
     }
-    return { labels, row: -1, matchedBase: signatureNumber * this.#steps, inserted }
+    this.#context.onMatch?.(labels)
+    return { labels, createdUs, row: -1, matchedBase: signatureNumber * this.#steps, inserted }
   }
 
   /** Records a match. A second match for the same signature, or the same labels, is an error. */
@@ -498,7 +503,7 @@ class Join {
   }
 
   #place(target: Target, k: number): number {
-    if (target.row < 0) target.row = this.#rows.row(target.labels, this.#context.returnBool)
+    if (target.row < 0) target.row = this.#rows.row(target.labels, this.#context.returnBool, target.createdUs)
     const cell = target.row * this.#steps + k
     this.#rows.claim(cell)
     return cell
@@ -512,4 +517,10 @@ class Join {
   }
 }
 
-type Target = { readonly labels: Labels; row: number; readonly matchedBase: number; readonly inserted: Uint8Array | null }
+type Target = {
+  readonly labels: Labels
+  readonly createdUs: number | null
+  row: number
+  readonly matchedBase: number
+  readonly inserted: Uint8Array | null
+}

@@ -25,6 +25,10 @@ function bitwise(op: 'bitand' | 'bitor' | 'bitxor'): (a: number, b: number) => n
 
 const comparisonOps: ReadonlySet<string> = new Set(['==', '!=', '>', '<', '>=', '<='])
 
+export function isSetOperator(op: BinaryOp): boolean {
+  return op === 'and' || op === 'or' || op === 'unless'
+}
+
 export function isComparison(op: BinaryOp): boolean {
   return comparisonOps.has(op)
 }

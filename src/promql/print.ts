@@ -43,13 +43,13 @@ export function printExpr(expr: Expr, unquoted = false): string {
 }
 
 /** Prints `sum by (a, b) `: the part of an aggregation before the parenthesis. */
-export function printAggregateHead({ op, grouping, without }: Aggregate, unquoted = false): string {
+export function printAggregateHead({ op, grouping, without }: Pick<Aggregate, 'op' | 'grouping' | 'without'>, unquoted = false): string {
   if (without) return `${op} without (${printLabelNames(grouping, unquoted)}) `
   return grouping.length > 0 ? `${op} by (${printLabelNames(grouping, unquoted)}) ` : op
 }
 
 /** Prints an operator with its modifiers: `== bool on (a) group_left (b) fill (0)`. */
-export function printOperator({ op, returnBool, matching }: Binary, unquoted = false): string {
+export function printOperator({ op, returnBool, matching }: Pick<Binary, 'op' | 'returnBool' | 'matching'>, unquoted = false): string {
   let out = returnBool ? `${op} bool` : op
   if (matching === null) return out
   const { cardinality, labels, on, include, fillLeft, fillRight } = matching

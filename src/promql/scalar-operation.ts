@@ -3,6 +3,7 @@ import type { BinaryContext } from './matching.ts'
 import { changesMetric, histogramOperation, isComparison, scalarOperation } from './operators.ts'
 import {
   absent,
+  createdAt,
   dropsName,
   floatSample,
   histogramSample,
@@ -31,7 +32,7 @@ export function scalarVectorOperation(vector: Vector, scalar: Float64Array, swap
     const base = nextRow(out, budget)
     const histograms = operate(vector, i * steps, vector.histograms === null ? null : vector.histograms[i]!, out, base)
     if (rowHasSamples(out.presence, base, steps))
-      pushRow(out, vector.labels[i]!, histograms, dropsName(vector, i) || (dropsNames && delayed))
+      pushRow(out, vector.labels[i]!, histograms, dropsName(vector, i) || (dropsNames && delayed), createdAt(vector, i))
   }
   return out
 }

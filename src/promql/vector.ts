@@ -82,10 +82,17 @@ export function nextRow(vector: Vector, budget: Budget, rowsMax = Infinity): num
   return base
 }
 
-/** Adds the row whose cells were written after `nextRow`. */
-export function pushRow(vector: Vector, labels: Labels, histograms: HistogramRow | null, dropName: boolean): void {
+/** Adds the row whose cells were written after `nextRow`. @param createdUs must be given for all rows of a vector, or for none. */
+export function pushRow(
+  vector: Vector,
+  labels: Labels,
+  histograms: HistogramRow | null,
+  dropName: boolean,
+  createdUs: number | null = null,
+): void {
   const row = vector.length++
   vector.labels.push(labels)
+  if (createdUs !== null) (vector.createdUs ??= []).push(createdUs)
   if (histograms !== null) {
     vector.histograms ??= new Array<HistogramRow | null>(row).fill(null)
     vector.histograms[row] = histograms
@@ -108,6 +115,10 @@ export function rowHasSamples(presence: Uint8Array, base: number, steps: number)
 
 export function dropsName(vector: Vector, row: number): boolean {
   return vector.dropNames !== null && vector.dropNames[row] === 1
+}
+
+export function createdAt(vector: Vector, row: number): number | null {
+  return vector.createdUs === null ? null : vector.createdUs[row]!
 }
 
 /** Number of samples in memory, as --query.max-samples counts them. Histograms count by their size. */
@@ -199,7 +210,7 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
       out.values.set(vector.values.subarray(from, from + steps), base)
       out.presence.set(vector.presence.subarray(from, from + steps), base)
       rows.set(key, out.length)
-      pushRow(out, vector.labels[i]!, histograms === null ? null : histograms.slice(), dropsName(vector, i))
+      pushRow(out, vector.labels[i]!, histograms === null ? null : histograms.slice(), dropsName(vector, i), createdAt(vector, i))
       continue
     }
     budget.tick(steps)

@@ -37,6 +37,15 @@ const wrongIn3 = /group_right \([^)]*\) fill_/
 /** The quantile of negative counts depends on the empty buckets that a histogram gets from others in its chunk. */
 const undefinedIn3 = /^histogram_quantile\([^,]*,.*(-|delta)/
 const histogramsIn2 = ['latency', 'sum(latency)', 'sum by (job) (sizes)', 'histogram_count(sum by (zone) (pod_latency))']
+/** Label functions and joins of enough series to run on the shards. In the last two, series get equal labels, which is an error. */
+const pushedDown = [
+  'sum by (version) (delta(http_requests_total[30m]) * on (pod) group_left (version) last_over_time(pod_info{zone="zone-1"}[30m]))',
+  'max by (class) (label_replace(last_over_time(http_requests_total[30m]), "class", "${1}xx", "code", "(.).."))',
+  'count by (job) (http_requests_total unless on (pod) pod_info{version=~"1.1.*"})',
+  'avg by (job) (duration_seconds_sum) < on (job) group_right label_join(duration_seconds_bucket, "at", "/", "zone", "pod")',
+  'count(label_replace(last_over_time(http_requests_total[1h]), "code", "", "code", ".*"))',
+  'count(last_over_time(http_requests_total[1h]) * on () group_left (path) vector(1))',
+]
 
 export function matching(series: readonly Series[], selector: string): Series[] {
   const matchers = compileMatchers(parseMetricSelector(selector).matchers)
@@ -85,6 +94,8 @@ export class Questions {
       ...this.#everySample(),
       ...some(drawn, () => this.#selectorQuestions()),
       ...some(drawn * 4, () => this.#promql(randomQuery)),
+      ...pushedDown.map((text) => instant(text, this.#time())),
+      ...pushedDown.slice(0, 3).map((text) => this.#promql(() => text)),
       ...histogramsIn2.map((text) => instant(text, this.#time())),
       ...(isVersion3 ? some(drawn * 2, () => this.#promql(randomHistogramQuery)) : []),
       ...['labels', 'label/__name__/values', 'label/pod/values'].map((path) => this.#list(path, null)),

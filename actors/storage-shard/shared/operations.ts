@@ -16,12 +16,10 @@ import type { CardinalityRequest, HeadCardinality } from '../../../src/tsdb/head
 import type {
   LeavesRequest,
   QueryRequest,
-  CostResponse,
+  FinalResponse,
   ProvideRequest,
-  QueryResponse,
   ResponsePiece,
   StageResponse,
-  VectorResponse,
 } from '../../query/query-protocol.ts'
 import type { Base } from '../../remote-write/announced.ts'
 import type { Gaps } from './gaps.ts'
@@ -102,7 +100,7 @@ function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never)
 
 export const operations = {
   /** Evaluates a whole query, if one worker has all shards. */
-  query: operation<QueryRequest, QueryResponse | VectorResponse | CostResponse>('query'),
+  query: operation<QueryRequest, FinalResponse>('query'),
   queryStart: operation<QueryRequest, StageResponse>('queryStart'),
   runLeaves: operation<LeavesRequest, readonly PackedLeafResult[]>('runLeaves'),
   queryProvide: operation<ProvideRequest, StageResponse>('queryProvide'),

@@ -22,7 +22,7 @@ import type { ApiRoute } from './openapi-operation.ts'
 import { openApiRoute } from './openapi.ts'
 import type { ApiOptions } from './options.ts'
 import { orderRoutes } from './order-routes.ts'
-import { queryRoutes } from './query-routes.ts'
+import { queryPlanRoute, queryRoutes } from './query-routes.ts'
 import { readGate, readRoute } from './read-route.ts'
 import { ruleRoutes } from './rule-routes.ts'
 import { scopedBackend } from './scoped-backend.ts'
@@ -172,6 +172,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     featureRoute(edge),
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
     ...scoped(applicationRoutes),
+    ...scoped((own) => [queryPlanRoute(own)]),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...scoped(dashboardRoutes),

@@ -1,4 +1,5 @@
 // /api/v1: queries, and related requests.
+import type { QueryPlan } from '../../../protocols/http/query-plan.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -8,7 +9,7 @@ import type { Matcher } from '../../model/matcher.ts'
 import { formatSampleValue } from '../../model/number-text.ts'
 import { type ApiResponse, noContent, success, successBytes, successStream } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
-import type { ApiRequest } from '../edge/routes.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
 import { type ApiRoute, json, limitParameter, type Operation, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
 import { described, flag, integer, listOf, ref, text } from './openapi-schemas.ts'
 import {
@@ -102,6 +103,12 @@ export interface QueryBackend {
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
     signal: Cancellation,
   ): Promise<Readonly<{ estimate: Readonly<{ seriesTouched: number; samplesRead: number }>; warnings: readonly string[] }>>
+  /** Evaluates a query, and returns where its operations have run. stepMs is 0 for an instant query. */
+  explain(
+    query: QueryOptions,
+    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    signal: Cancellation,
+  ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>>
   exemplars(
     query: Readonly<{ selectors: readonly (readonly Matcher[])[]; startMs: number; endMs: number; partialResponse?: boolean }>,
     signal: AbortSignal,
@@ -366,6 +373,27 @@ function costRoutes(edge: Edge): ApiRoute[] {
       rangeOf,
     ),
   ]
+}
+
+/** Not in Prometheus' API. Takes the parameters of an instant query or, with `step`, those of a range query. */
+export function queryPlanRoute(edge: Edge): Route {
+  return {
+    methods: ['GET', 'POST'],
+    readsOnly: true,
+    path: '/api/promhive/query_plan',
+    right: 'read',
+    forTenants: true,
+    api: true,
+    serverOnly: true,
+    handler: async (request) => {
+      const { form, cancellation } = request
+      const timeMs = timeOr(form, 'time', edge.clock.nowMs())
+      const range = form.first('step') === '' ? { startMs: timeMs, endMs: timeMs, stepMs: 0 } : rangeOf(form)
+      const options = queryOptions(edge, request, 0)
+      const { plan, warnings } = await named('query', () => edge.backend.queries.explain(options, range, cancellation))
+      return success(plan, warnings)
+    },
+  }
 }
 
 function rangeOf(form: Form): { startMs: number; endMs: number; stepMs: number } {

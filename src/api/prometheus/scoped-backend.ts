@@ -41,6 +41,7 @@ function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): Query
     query: (query, signal) => queries.query({ ...query, scope }, signal),
     queryRange: (query, signal) => queries.queryRange({ ...query, scope }, signal),
     cost: (query, range, signal) => queries.cost({ ...query, scope }, range, signal),
+    explain: (query, range, signal) => queries.explain({ ...query, scope }, range, signal),
     exemplars: (query, signal) => queries.exemplars({ ...query, selectors: query.selectors.map((one) => [...one, ...scope]) }, signal),
     known: closed,
     stop: closed,

@@ -6,6 +6,7 @@ import { compileRegex } from '../../model/regex.ts'
 import { executionError, type Budget } from '../budget.ts'
 import {
   absent,
+  createdAt,
   dropsName,
   emptyVector,
   floatSample,
@@ -80,7 +81,7 @@ export function mapFloats(input: Vector, context: FunctionContext, each: (value:
       any = true
       out.values[base + k] = each(input.values[from + k]!, k)
     }
-    if (any) pushRow(out, input.labels[i]!, null, delayed || dropsName(input, i))
+    if (any) pushRow(out, input.labels[i]!, null, delayed || dropsName(input, i), createdAt(input, i))
   }
   return out
 }
@@ -106,7 +107,7 @@ export function mapHistograms(input: Vector, context: FunctionContext, each: (hi
       budget.tick(8 + histogram.positiveBuckets.length)
       out.values[base + k] = each(histogram)
     }
-    if (any) pushRow(out, delayed ? input.labels[i]! : withLabel(input.labels[i]!, '__name__', ''), null, delayed)
+    if (any) pushRow(out, delayed ? input.labels[i]! : withLabel(input.labels[i]!, '__name__', ''), null, delayed, createdAt(input, i))
   }
   return delayed || input.distinctWithoutNames ? out : mergeDuplicates(out, budget)
 }
@@ -147,7 +148,7 @@ function compactRows(input: Vector, budget: Budget): Vector {
     const base = nextRow(out, budget)
     out.presence.set(row, base)
     out.values.set(input.values.subarray(i * steps, (i + 1) * steps), base)
-    pushRow(out, input.labels[i]!, input.histograms === null ? null : input.histograms[i]!, dropsName(input, i))
+    pushRow(out, input.labels[i]!, input.histograms === null ? null : input.histograms[i]!, dropsName(input, i), createdAt(input, i))
   }
   return out
 }
@@ -273,8 +274,8 @@ export function labelReplace(input: Vector, [dst, replacement, src, pattern]: re
     const replaced = result === null ? own : withLabel(own, dst!, result)
     context.budget.reserve(labelSetBytes(replaced))
     labels.push(replaced)
-    // Series that only get a label stay different
-    if (result !== null && replaced.length <= own.length) mayBeEqual = true
+    // If no series has the label yet, they all stay different
+    mayBeEqual ||= labelValue(own, dst!) !== ''
     if (result !== null && dst === '__name__' && drops !== null) drops[i] = 0
   }
   const out: Vector = { ...input, labels, dropNames: drops, distinctWithoutNames: false }

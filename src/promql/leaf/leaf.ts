@@ -79,6 +79,8 @@ export type Leaf = Readonly<{
   selectors: number
   /** For estimates of a query's cost: the number of series that are read; the others are assumed to cost the same. 0: reads all series. */
   sampledMax: number
+  /** If a source has more series than this, the result has only their number. */
+  countsAbove?: number
   /** Whether the storage adds `coverage` to the result. */
   notesCoverage?: boolean
   /** Position of the selector in the query. */
@@ -124,6 +126,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const held = budget.current
   stats.series = set.length
   budget.checkSeries(set.length)
+  if (set.length > (leaf.countsAbove ?? Infinity)) return result
   const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   budget.reserve(set.length * selectedSeriesBytes)
   const estimate = read === set.length && mayBeLarge(leaf, read) ? yield* estimateOf(leaf, set, budget) : null
@@ -266,8 +269,7 @@ class LeafRows {
       return
     }
     this.#budget.reserve(8 + labelSetBytes(labels) + (row === null ? 0 : histogramRowBytes(row)))
-    pushRow(vector, labels, row, this.#dropsName && delayed)
-    if (createdUs !== null) (vector.createdUs ??= []).push(createdUs)
+    pushRow(vector, labels, row, this.#dropsName && delayed, createdUs)
   }
 
   #lookback(columns: SampleColumns, labels: Labels, base: number): HistogramRow | null {

@@ -59,7 +59,7 @@ function concatenate(steps: number, vectors: readonly Vector[], budget: Budget):
   const filled = vectors.filter(({ length }) => length > 0)
   const rows = filled.reduce((sum, { length }) => sum + length, 0)
   const out = startVector(steps, rows, budget)
-  out.namesPending = filled.at(-1)?.namesPending ?? false
+  out.namesPending = filled.some(({ namesPending }) => namesPending)
   out.distinctWithoutNames = vectors.every(({ distinctWithoutNames }) => distinctWithoutNames)
   const push = (from: Vector, row: number): void =>
     pushRow(out, from.labels[row]!, from.histograms === null ? null : from.histograms[row]!, dropsName(from, row))

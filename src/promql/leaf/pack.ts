@@ -44,6 +44,7 @@ export function columnBuffers(results: readonly PackedLeafResult[]): ArrayBuffer
   for (const { result } of results) {
     for (const vector of [result.vector, ...result.kept]) if (vector !== null) give(vector.values, vector.presence, vector.dropNames)
     for (const part of result.parts) if (part !== null) give(part.state, part.sum, part.rest, part.count, part.mean, part.dropNames)
+    for (const fingerprints of result.pushdown?.fingerprints ?? []) give(fingerprints)
     for (const series of result.raw ?? []) give(series.times, series.values, series.histogramTimes)
   }
   return [...buffers]

@@ -13,7 +13,6 @@ import { metricNameLabel, isUtf8Name, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import type {
   Aggregate,
-  AggregateOp,
   AtModifier,
   Binary,
   Call,
@@ -31,10 +30,11 @@ import { durationValue, type DurationContext } from '../duration-value.ts'
 import { documentedType, valueType } from '../check.ts'
 import type { RangeCall } from '../functions/range.ts'
 import { traitsOf } from '../functions/signatures.ts'
-import type { Grid, Leaf, LeafAggregate, LookbackMode } from '../leaf/leaf.ts'
+import type { Grid, Leaf, LookbackMode } from '../leaf/leaf.ts'
 import { stableFeatures } from '../parse/parse.ts'
 import { leafKey, nonFinite } from './keys.ts'
-import { childrenOf, type Node, type NodeBody, type Plan, type PlannedLeaf, type Spans } from './node.ts'
+import { leafAggregateOf } from './leaf-aggregate.ts'
+import { childrenOf, type Node, type NodeBody, type Plan, type PlannedLeaf } from './node.ts'
 import { sharedReference, type TimesOfQuery } from '../info-reference.ts'
 import { hasOneName, perSeries, type PerSeries } from './per-series.ts'
 import { InvarianceFinder, withoutParens } from './time.ts'
@@ -77,8 +77,6 @@ function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
     throw new PromhiveError('QUERY_LIMIT', 'query processing would load too many samples into memory in query execution')
   return { startMs, stepMs, steps }
 }
-
-const foldedOps: ReadonlySet<string> = new Set(['sum', 'avg', 'count', 'group', 'min', 'max'])
 
 /** Aggregations and operators that need no more of a histogram than those who use their result. All others need the buckets. */
 const histogramsPass: ReadonlySet<string> = new Set([
@@ -524,18 +522,14 @@ class PlanBuilder {
     const of = this.build(inner, grid)
     this.#statsSuffice = before
     const spans = { list: [expr.span, inner.span, param === null ? expr.span : withoutParens(expr.param!).span] }
-    const folded = this.#foldAggregate(expr, op, grouping, param, of, spans)
-    if (folded !== null) return folded
-    return this.#node(
-      grid,
-      'vector',
-      { kind: 'aggregate', op, of, param, label, grouping, without, spans },
-      JSON.stringify([op, of.id, param === null ? -1 : param.id, label, grouping, without]),
-    )
+    const body = { kind: 'aggregate', op, of, param, label, grouping, without, spans } as const
+    const key = JSON.stringify([op, of.id, param === null ? -1 : param.id, label, grouping, without])
+    return this.#foldAggregate(body) ?? this.#node(grid, 'vector', body, key)
   }
 
   /** Lets the leaf do an aggregation that can be divided. */
-  #foldAggregate(expr: Aggregate, op: AggregateOp, grouping: readonly string[], param: Node | null, of: Node, spans: Spans): Node | null {
+  #foldAggregate(body: NodeBody & { kind: 'aggregate' }): Node | null {
+    const { of } = body
     let source = of
     if (source.kind === 'call' && (source.func === 'distinct' || source.func === 'merged')) source = source.args[0]!
     if (source.kind !== 'leaf' || source.part >= 0) return null
@@ -545,24 +539,11 @@ class PlanBuilder {
     const dropsNames = leaf.work.kind === 'range' || leaf.work.mode === 'time' || leaf.work.mode === 'startTime'
     // Series that may be equal without their names must be checked first
     if (dropsNames && !leaf.sameName && !this.#features.delayedNameRemoval) return null
-    let k = 0
-    if (op === 'topk' || op === 'bottomk') {
-      if (param === null || param.kind !== 'number' || !(param.value >= 1 && param.value < 2 ** 31)) return null
-      k = param.value
-    } else if (!foldedOps.has(op)) return null
-    // Names that are removed later count as absent here, but topk and bottomk keep the labels
-    if (grouping.some((name) => name === '__name__' || name === '__type__' || name === '__unit__')) return null
-    const aggregate: LeafAggregate = {
-      op: op as LeafAggregate['op'],
-      grouping,
-      without: expr.without,
-      k,
-      exprSpan: spans.list[1]!,
-      span: spans.list[0]!,
-    }
+    const aggregate = leafAggregateOf(body)
+    if (aggregate === null) return null
+    const { op, k, without, grouping } = aggregate
     const same = leaf.aggregates.findIndex(
-      (known) =>
-        known.op === op && known.k === k && known.without === expr.without && known.grouping.join('\xff') === grouping.join('\xff'),
+      (known) => known.op === op && known.k === k && known.without === without && known.grouping.join('\xff') === grouping.join('\xff'),
     )
     const part = same >= 0 ? same : leaf.aggregates.length
     const aggregates = [...leaf.aggregates]

@@ -106,6 +106,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     query: (query, signal) => deps.queries().instant(query, signal),
     queryRange: (query, signal) => deps.queries().range(query, signal),
     cost: (query, range, signal) => deps.queries().cost(query, range, signal),
+    explain: (query, range, signal) => deps.queries().explain(query, range, signal),
     exemplars: (query, signal) => selectExemplars(deps.storage().holders, query, signal),
     known: () => deps.queries().running.list(deps.clock.nowMs()),
     stop: (id) => deps.queries().running.stop(id),

@@ -38,6 +38,7 @@ export function labelledQueries(backend: QueryBackend, external: ExternalLabels,
     query: (query, signal) => backend.query(rewritten(query), signal),
     queryRange: (query, signal) => backend.queryRange(rewritten(query), signal),
     cost: (query, range, signal) => backend.cost(rewritten(query), range, signal),
+    explain: (query, range, signal) => backend.explain(rewritten(query), range, signal),
   }
 }
 

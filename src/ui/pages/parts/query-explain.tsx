@@ -6,6 +6,7 @@ import { useApi } from '../../load.ts'
 import { Problem, State } from '../../parts/elements.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import { WhereItRuns } from './query-plan.tsx'
 
 export function Explain({ exprs, timeMs }: { exprs: readonly string[]; timeMs: number | null }) {
   return exprs.filter((expr) => expr.trim() !== '').map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)
@@ -21,6 +22,7 @@ function OneExpression({ expr, timeMs }: { expr: string; timeMs: number | null }
           <Part part={answer.data.whole} timeMs={timeMs} />
         </ul>
       )}
+      {answer !== null && <WhereItRuns expr={expr} timeMs={timeMs} />}
     </>
   )
 }

@@ -1,0 +1,180 @@
+// Decides in which stage each leaf of a query runs on the shards, and which of the nodes above it (plan/chains.ts) are pushed down with it.
+//
+//   no chain             ─▶ run ─▶ done
+//   chain with a join    ─▶ count its series, or run it if they are few ─▶ wait for the other side ─┐
+//   chain without a join ───────────────────────────────────────────────────────────────────────────┴▶ run with the pushdown ─▶ done
+//                                                              an error, or equal labels on two shards └▶ run without it ─▶ done
+//
+// The last path leaves the chain to the coordinator, so duplicates are merged or reported exactly as if nothing had been pushed down.
+import { limits } from '../base/limits.ts'
+import type { Budget } from './budget.ts'
+import type { Evaluation } from './evaluate.ts'
+import { haveCommonFingerprint } from './leaf/fingerprints.ts'
+import type { Leaf, LeafResult } from './leaf/leaf.ts'
+import { packOperand, type ExtendedLeaf, type PackedOperand, type PushedOperation } from './leaf/pushdown.ts'
+import { LiveMemory } from './memory.ts'
+import { chainsOf, isJoin, joinedLabels, type Chain, type Link } from './plan/chains.ts'
+import { childrenOf, type Node, type Plan } from './plan/node.ts'
+import { checkFunctions } from './series-operations.ts'
+import type { Steps } from './steps.ts'
+import { settleNames } from './vector.ts'
+
+export type ScheduleOptions = Readonly<{
+  /** Nothing is pushed down with leaves that read older samples. Infinity: with no leaf. */
+  pushdownFromMs: number
+  /** Default: `fewSeriesMax`. */
+  fewSeriesMax?: number
+}>
+
+/** Up to this number of series in each storage worker, sending them costs less than another stage. */
+const fewSeriesMax = 32
+
+/** Why the coordinator evaluates a node that shards could evaluate. */
+export type KeptReason = 'otherSources' | 'fewSeries' | 'largeSide' | 'equalLabels'
+
+/** One leaf on its way through the stages. */
+export type LeafTask = {
+  readonly index: number
+  /** What is still meant to be pushed down; when the leaf is done, what has been. */
+  chain: Chain | null
+  kept: Readonly<{ node: Node; reason: KeptReason }> | null
+  /** The series that the selector finds, and the storage workers that have them; null until they are counted. */
+  selected: Readonly<{ series: number; workers: number }> | null
+  /** The leaf with its scalar arguments; null until these are known. */
+  leaf: Leaf | null
+  isDone: boolean
+}
+
+/** `leaf` is what the shards get. */
+export type StagedLeaf = Readonly<{ task: LeafTask; leaf: ExtendedLeaf }>
+
+export class LeafSchedule {
+  /** By the number of the leaf. */
+  readonly tasks: readonly LeafTask[]
+  readonly #plan: Plan
+  readonly #evaluation: Evaluation
+  readonly #budget: Budget
+  readonly #fewSeriesMax: number
+  #stage: StagedLeaf[] = []
+  /** Memory of the vectors that the stage sends to the shards. */
+  #stageBytes = 0
+
+  constructor(plan: Plan, evaluation: Evaluation, budget: Budget, options: ScheduleOptions) {
+    this.#plan = plan
+    this.#evaluation = evaluation
+    this.#budget = budget
+    this.#fewSeriesMax = options.fewSeriesMax ?? fewSeriesMax
+    const chains = chainsOf(plan)
+    this.tasks = plan.leaves.map(({ leaf }, index) => {
+      const task = { index, chain: worthwhile(chains.get(index) ?? null), kept: null, selected: null, leaf: null, isDone: false }
+      if (leaf.startMs < options.pushdownFromMs) keepFrom(task, 0, 'otherSources')
+      return task
+    })
+  }
+
+  /** The leaves of the next stage, whose results must then be provided. None if the evaluation has all that it needs. */
+  *nextSteps(): Steps<ExtendedLeaf[]> {
+    const readiness = new Map<Node, boolean>()
+    const isReady = (node: Node | null): boolean => node === null || this.#isReady(node, readiness)
+    this.#stage = []
+    this.#stageBytes = 0
+    for (const task of this.tasks) {
+      if (task.isDone || !this.#plan.leaves[task.index]!.params.every(isReady)) continue
+      const leaf = (task.leaf ??= this.#evaluation.leaf(task.index))
+      const links = task.chain?.links ?? []
+      if (task.selected === null && links.some(isJoin)) this.#stage.push({ task, leaf: { ...leaf, countsAbove: this.#fewSeriesMax } })
+      else if (links.every(({ operands }) => operands.every(isReady))) this.#stage.push({ task, leaf: yield* this.#withChain(task, leaf) })
+    }
+    return this.#stage.map(({ leaf }) => leaf)
+  }
+
+  get stage(): readonly StagedLeaf[] {
+    return this.#stage
+  }
+
+  /** Takes the results from all storage workers for a leaf of the current stage. */
+  provide(position: number, results: readonly LeafResult[]): void {
+    const { task, leaf } = this.#stage[position]!
+    const { countsAbove, pushdown } = leaf
+    if (countsAbove !== undefined) {
+      task.selected = { series: results.reduce((sum, { stats }) => sum + stats.series, 0), workers: results.length }
+      if (results.some(({ vector }) => vector === null)) return
+      keepFrom(task, 0, 'fewSeries')
+    } else if (pushdown !== undefined && !this.#areIndependent(results)) {
+      keepFrom(task, 0, 'equalLabels')
+      if (results.some((result) => result.pushdown !== undefined)) return
+    }
+    this.#evaluation.provide(task.index, results, task.chain)
+    task.isDone = true
+  }
+
+  /** Whether the results of all leaves below a node have been provided. */
+  #isReady(node: Node, known: Map<Node, boolean>): boolean {
+    if (node.kind === 'leaf') return this.tasks[node.leaf]!.isDone
+    if (!known.has(node)) known.set(node, childrenOf(node).every((child) => this.#isReady(child, known))) // prettier-ignore
+    return known.get(node)!
+  }
+
+  /** Adds the chain to the leaf, up to the first link whose operands cannot be sent. */
+  *#withChain(task: LeafTask, leaf: Leaf): Steps<ExtendedLeaf> {
+    const operations: PushedOperation[] = []
+    for (const link of task.chain?.links ?? []) {
+      const operands = yield* this.#operandsOf(link, task)
+      if (operands === null) {
+        keepFrom(task, operations.length, 'largeSide')
+        break
+      }
+      operations.push({ operation: link.operation, operands, isChecked: link.isChecked })
+    }
+    return task.chain === null ? leaf : { ...leaf, pushdown: { operations, aggregate: task.chain.top?.aggregate ?? null } }
+  }
+
+  /** Null if an operand fails, or if its copies for all workers would be larger than the series that it is joined with. */
+  *#operandsOf(link: Link, { selected }: LeafTask): Steps<(PackedOperand | null)[] | null> {
+    const packed: (PackedOperand | null)[] = []
+    for (const node of link.operands) {
+      const operand = node === null ? null : yield* this.#evaluation.operandSteps(node)
+      if (node !== null && operand === null) return null
+      if (operand === null || operand instanceof Float64Array) {
+        packed.push(operand)
+        continue
+      }
+      const { series, workers } = selected!
+      if (operand.length * workers > series) return null
+      const labels = joinedLabels(link, settleNames(operand).labels)
+      const memory = new LiveMemory()
+      memory.addVector({ ...operand, labels, values: operand.values.subarray(0, operand.length * operand.steps) })
+      if (this.#stageBytes + memory.bytes > limits.joinSidesBytesMax) return null
+      this.#stageBytes += memory.bytes
+      // For the packed operand, its copy in the main thread, and a message to each worker
+      this.#budget.reserve(memory.bytes * (2 + workers))
+      packed.push(packOperand(operand, labels))
+    }
+    return packed
+  }
+
+  /** Whether all workers have applied a pushdown, and no two of them have made series with equal labels. */
+  #areIndependent(results: readonly LeafResult[]): boolean {
+    const lists = results.flatMap(({ pushdown }) => (pushdown === undefined ? [] : [pushdown.fingerprints]))
+    if (lists.length < results.length) return false
+    const isShared = (i: number): boolean => haveCommonFingerprint(lists.map((list) => list[i]!), this.#budget) // prettier-ignore
+    return !lists[0]!.some((_, i) => isShared(i))
+  }
+}
+
+/** Leaves a link of the task's chain, and all that follow it, to the coordinator. */
+function keepFrom(task: LeafTask, first: number, reason: KeptReason): void {
+  if (task.chain === null) return
+  const { base, links, top } = task.chain
+  task.kept = { node: links.slice(first).find((link) => !isCheck(link))?.node ?? top!.node, reason }
+  task.chain = worthwhile({ base, links: links.slice(0, first), top: null })
+}
+
+/** Null for a chain that only checks the leaf's series, all of which travel anyway. */
+function worthwhile(chain: Chain | null): Chain | null {
+  return chain === null || (chain.top === null && chain.links.every(isCheck)) ? null : chain
+}
+
+function isCheck({ operation }: Link): boolean {
+  return operation.kind === 'call' && checkFunctions.has(operation.func)
+}

@@ -1,0 +1,99 @@
+// The shard's part of a pushdown: it applies the operations that follow a leaf to its own series only. This gives a part of the whole
+// result unless series of different shards get equal labels, which the coordinator finds out from fingerprints (../leaf-schedule.ts).
+//
+//   rows of the leaf → label_replace, join with a vector from the coordinator, … → rows | partial aggregate
+import { PromhiveError } from '../../base/errors.ts'
+import type { Labels } from '../../model/labels.ts'
+import { packLabels, unpackLabels, type PackedLabels } from '../../model/packed-labels.ts'
+import { accumulated } from '../aggregate-result.ts'
+import { Annotations, type Annotation } from '../annotations.ts'
+import type { Budget } from '../budget.ts'
+import { LiveMemory } from '../memory.ts'
+import { keepExtremes } from '../ranking.ts'
+import { applyOperation, type Operand, type SeriesOperation } from '../series-operations.ts'
+import type { Steps } from '../steps.ts'
+import { cellBytes, type Vector } from '../vector.ts'
+import { fingerprintsOf } from './fingerprints.ts'
+import type { LeafResult } from './leaf-result.ts'
+import type { Leaf, LeafAggregate } from './leaf.ts'
+
+/** A leaf with further work on the series of its result. */
+export type ExtendedLeaf = Leaf & Readonly<{ pushdown?: Pushdown }>
+type Pushdown = Readonly<{ operations: readonly PushedOperation[]; aggregate: LeafAggregate | null }>
+export type PushedOperation = Readonly<{
+  operation: SeriesOperation
+  /** Null stands for the shard's series. */
+  operands: readonly (PackedOperand | null)[]
+  /** Whether series may get equal labels here, so that the result needs fingerprints. */
+  isChecked: boolean
+}>
+export type PackedOperand = Float64Array | Readonly<{ vector: Vector; labels: PackedLabels }>
+
+/** @param labels replace those of the vector. */
+export function packOperand(vector: Vector, labels: readonly Labels[]): PackedOperand {
+  const cells = vector.length * vector.steps
+  const columns = { values: vector.values.slice(0, cells), presence: vector.presence.slice(0, cells) }
+  return { vector: { ...vector, ...columns, labels: [], createdUs: null }, labels: packLabels(labels) }
+}
+
+/**
+ * Continues from the result of a leaf. Returns that result unchanged if an operation fails: only the coordinator, with all series, can tell
+ * which error Prometheus would report. Throws the errors of the budget.
+ */
+export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Budget): Steps<LeafResult> {
+  if (leaf.pushdown === undefined || hasUnexpectedTypes(leaf, plain.vector!)) return plain
+  try {
+    return yield* operationSteps(leaf.pushdown, leaf.features.delayedNameRemoval, plain, budget)
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_EXECUTION') return plain
+    throw thrown
+  }
+}
+
+/** Without the feature type-and-unit-labels, the planner assumes that series of one name stay distinct when they lose it. */
+function hasUnexpectedTypes({ sameName, features }: Leaf, vector: Vector): boolean {
+  return sameName && !features.typeAndUnitLabels && !vector.distinctWithoutNames
+}
+
+function* operationSteps({ operations, aggregate }: Pushdown, delayed: boolean, plain: LeafResult, budget: Budget): Steps<LeafResult> {
+  const annotated: (readonly Annotation[])[] = [plain.annotations]
+  const fingerprints: Float64Array[] = []
+  // Operations remove pending names in place, and the coordinator would not check a plain result whose names are gone
+  let vector = { ...plain.vector!, labels: plain.vector!.labels.slice() }
+  const columns = new Set([vector.values])
+  for (const { operation, operands, isChecked } of operations) {
+    if (budget.takePause()) yield
+    const annotations = new Annotations()
+    const inputs = operands.map((operand) => (operand === null ? vector : unpackOperand(operand, budget)))
+    // Two matches with equal labels are an error even if a comparison then drops them
+    const matches: Labels[] = []
+    vector = applyOperation(operation, inputs, { delayed, annotations, budget, onMatch: (labels) => matches.push(labels) })
+    if (isChecked) fingerprints.push(fingerprintsOf(matches.length > 0 ? matches : vector.labels, budget))
+    annotated.push(annotations.entries)
+    columns.add(vector.values)
+  }
+  const result: LeafResult = { ...plain, vector: null, parts: [], kept: [], pushdown: { fingerprints, annotations: annotated } }
+  if (aggregate === null) {
+    result.vector = vector
+    result.annotations = annotated.pop()!
+    columns.delete(vector.values)
+  } else {
+    const annotations = new Annotations()
+    const { op, grouping, without, exprSpan, k } = aggregate
+    const isRanking = op === 'topk' || op === 'bottomk'
+    result.parts.push(isRanking ? null : accumulated(op, vector, grouping, without, exprSpan, annotations, budget))
+    result.kept.push(isRanking ? keepExtremes(vector, aggregate, k, annotations, budget, null) : null)
+    result.annotations = annotations.entries
+  }
+  for (const { length } of columns) budget.release(length * cellBytes)
+  return result
+}
+
+function unpackOperand(operand: PackedOperand, budget: Budget): Operand {
+  if (operand instanceof Float64Array) return operand
+  const vector = { ...operand.vector, labels: unpackLabels(operand.labels) }
+  const memory = new LiveMemory()
+  memory.addVector(vector)
+  budget.reserve(memory.bytes)
+  return vector
+}

@@ -1,0 +1,101 @@
+// Finds the nodes above a leaf that shards can evaluate, each for its own series. The plan stays as it is, because whether they do is
+// decided while the query runs (../leaf-schedule.ts).
+//
+//   sum by (node) (label_replace(x, …) * on (pod) group_left (node) y)   →  leaf x, links [label_replace, * with operand y], sum by (node)
+import { onlyLabels, type Labels } from '../../model/labels.ts'
+import type { Leaf, LeafAggregate } from '../leaf/leaf.ts'
+import { changesMetric, isSetOperator } from '../operators.ts'
+import { labelFunctions, seriesOperationOf, type SeriesOperation } from '../series-operations.ts'
+import { leafAggregateOf } from './leaf-aggregate.ts'
+import { childrenOf, type Node, type Plan } from './node.ts'
+
+export type Chain = Readonly<{
+  base: Node
+  /** From the leaf upwards. */
+  links: readonly Link[]
+  /** The aggregation of the last link, if it can be divided. */
+  top: Readonly<{ node: Node; aggregate: LeafAggregate }> | null
+}>
+export type Link = Readonly<{
+  node: Node
+  operation: SeriesOperation
+  /** The node's children. Null stands for the previous link; the coordinator evaluates the others and sends them to the shards. */
+  operands: readonly (Node | null)[]
+  /** Whether series of different shards may get equal labels here. */
+  isChecked: boolean
+}>
+
+/** The chains by the number of their leaf. A value with several uses ends a chain, because the coordinator needs it. */
+export function chainsOf(plan: Plan): Map<number, Chain> {
+  const parents = parentsOf(plan)
+  const onlyParentOf = (node: Node): Node | null => (parents.get(node)!.length === 1 ? parents.get(node)![0]! : null)
+  const chains = new Map<number, Chain>()
+  for (const base of parents.keys()) {
+    if (base.kind !== 'leaf' || base.type !== 'vector') continue
+    const { leaf } = plan.leaves[base.leaf]!
+    if (leaf.aggregates.length > 0) continue
+    const chain = chainFrom(base, leaf, onlyParentOf)
+    if (chain.links.length > 0) chains.set(base.leaf, chain)
+  }
+  return chains
+}
+
+export function isJoin({ operands }: Link): boolean {
+  return operands.some((operand) => operand?.type === 'vector')
+}
+
+/** Of the series on the small side of a join, the labels that the join looks at. */
+export function joinedLabels({ operation }: Link, all: Labels[]): Labels[] {
+  if (operation.kind !== 'binary' || operation.matching?.on !== true) return all
+  const names = new Set([...operation.matching.labels, ...operation.matching.include])
+  return all.map((labels) => onlyLabels(labels, names))
+}
+
+/** For each use of a node, the node that uses it; null for the result of the query and for arguments of leaves. */
+function parentsOf({ root, leaves }: Plan): Map<Node, (Node | null)[]> {
+  const parents = new Map<Node, (Node | null)[]>()
+  const visit = (node: Node, parent: Node | null): void => {
+    const known = parents.get(node)
+    if (known !== undefined) return void known.push(parent)
+    parents.set(node, [parent])
+    for (const child of childrenOf(node)) visit(child, node)
+  }
+  visit(root, null)
+  for (const { params } of leaves) for (const param of params) visit(param, null)
+  return parents
+}
+
+function chainFrom(base: Node, { sameName, features }: Leaf, onlyParentOf: (node: Node) => Node | null): Chain {
+  const links: Link[] = []
+  /** Whether the series of different shards are known to differ in more than their names, types and units. */
+  let areDistinct = sameName && !features.typeAndUnitLabels
+  for (let below = base, node = onlyParentOf(base); node !== null; below = node, node = onlyParentOf(node)) {
+    const aggregate = node.kind === 'aggregate' ? leafAggregateOf(node) : null
+    if (aggregate !== null) return { base, links, top: { node, aggregate } }
+    const operation = seriesOperationOf(node)
+    if (operation === null || dividedOperand(node) !== below) break
+    const effect = effectOnLabels(operation, node)
+    const isChecked = effect === 'changes' || (effect === 'removesNames' && !areDistinct)
+    areDistinct ||= isChecked
+    links.push({ node, operation, operands: childrenOf(node).map((child) => (child === below ? null : child)), isChecked })
+  }
+  return { base, links, top: null }
+}
+
+/** The operand whose series can be handled separately if all other operands are complete; null if there is none. */
+function dividedOperand(node: Node): Node | null {
+  if (node.kind !== 'binary') return childrenOf(node)[0]!
+  const { op, left, right, matching } = node
+  if (left.type !== 'vector') return right
+  if (right.type !== 'vector' || op === 'and' || op === 'unless') return left
+  if (matching!.fillLeft !== null || matching!.fillRight !== null) return null
+  return matching!.cardinality === 'many-to-one' ? left : matching!.cardinality === 'one-to-many' ? right : null
+}
+
+function effectOnLabels(operation: SeriesOperation, node: Node): 'changes' | 'removesNames' | 'none' {
+  if (operation.kind === 'call' && labelFunctions.has(operation.func)) return 'changes'
+  if (operation.kind !== 'binary') return 'removesNames'
+  if (isSetOperator(operation.op)) return 'none'
+  if (childrenOf(node).every(({ type }) => type === 'vector')) return 'changes'
+  return operation.returnBool || changesMetric(operation.op) ? 'removesNames' : 'none'
+}

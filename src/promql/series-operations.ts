@@ -1,0 +1,112 @@
+// Operators and functions of whole vectors in which each series of the result comes from one series of an operand. The coordinator and the
+// shards (leaf/pushdown.ts) both use this code, so an operation has the same result and the same errors wherever it runs.
+import { multiply } from '../model/histogram-arithmetic.ts'
+import type { BinaryOp, Span, VectorMatching } from './ast.ts'
+import { executionError, type Budget } from './budget.ts'
+import { clamp, floatFunction, labelJoin, labelReplace, mapFloats, mapHistograms, round } from './functions/instant.ts'
+import { histogramFunctions } from './functions/quantile.ts'
+import { isRowFunction } from './leaf/row-operations.ts'
+import { setOperation, vectorOperation, type BinaryContext } from './matching.ts'
+import { isSetOperator } from './operators.ts'
+import type { Node } from './plan/node.ts'
+import { scalarVectorOperation } from './scalar-operation.ts'
+import { duplicateText, hasDuplicates, mergeDuplicates, settleNames, type Vector } from './vector.ts'
+
+/** A node of a plan without its operands. */
+export type SeriesOperation =
+  | Readonly<{ kind: 'negate' }>
+  | Readonly<{ kind: 'binary'; op: BinaryOp; returnBool: boolean; matching: VectorMatching | null; span: Span }>
+  | Readonly<{ kind: 'call'; func: string; strings: readonly string[] }>
+
+/** A vector, or a scalar with a value for each step. */
+export type Operand = Vector | Float64Array
+
+export type OperationContext = Omit<BinaryContext, 'op' | 'returnBool' | 'span'>
+
+export const labelFunctions: ReadonlySet<string> = new Set(['label_replace', 'label_join'])
+/** The planner adds these calls to check that series are distinct without their names. */
+export const checkFunctions: ReadonlySet<string> = new Set(['distinct', 'merged'])
+
+/** Null for other nodes. The operands are the node's children. */
+export function seriesOperationOf(node: Node): SeriesOperation | null {
+  if (node.type !== 'vector') return null
+  if (node.kind === 'negate') return { kind: 'negate' }
+  if (node.kind === 'binary')
+    return { kind: 'binary', op: node.op, returnBool: node.returnBool, matching: node.matching, span: node.spans.list[0]! }
+  if (node.kind !== 'call' || node.args[0]?.type !== 'vector') return null
+  const { func, strings } = node
+  return isRowFunction(func) || labelFunctions.has(func) || checkFunctions.has(func) ? { kind: 'call', func, strings } : null
+}
+
+/** Throws the errors of the budget, and PROMQL_EXECUTION. */
+export function applyOperation(operation: SeriesOperation, operands: readonly Operand[], context: OperationContext): Vector {
+  switch (operation.kind) {
+    case 'negate':
+      return negate(operands[0] as Vector, context)
+    case 'binary':
+      return binary(operands[0]!, operands[1]!, operation.matching, { ...operation, ...context })
+    case 'call': {
+      const vector = call(operation, operands[0] as Vector, operands.slice(1) as Float64Array[], context)
+      return withDistinctSeries(vector, context.budget, operation.func === 'distinct')
+    }
+  }
+}
+
+/**
+ * After an operation that removed names, series must still be distinct at each step. Series with the same labels that never have samples at
+ * the same step become one, or are an error too if `isStrict` is set.
+ */
+export function withDistinctSeries(vector: Vector, budget: Budget, isStrict = false): Vector {
+  if (!vector.namesPending || vector.distinctWithoutNames) return vector
+  settleNames(vector)
+  if (!isStrict && vector.steps !== 1) return mergeDuplicates(vector, budget)
+  if (hasDuplicates(vector, budget)) throw executionError(duplicateText)
+  return vector
+}
+
+function negate(input: Vector, { delayed, budget }: OperationContext): Vector {
+  budget.reserve(input.values.byteLength)
+  const vector: Vector = {
+    ...input,
+    labels: delayed ? input.labels : input.labels.slice(),
+    values: input.values.map((x) => -x),
+    histograms: input.histograms?.map((row) => row?.map((histogram) => histogram && multiply(histogram, -1)) ?? null) ?? null,
+    namesPending: input.namesPending || !delayed,
+    dropNames: delayed ? new Uint8Array(input.length).fill(1) : null,
+  }
+  return withDistinctSeries(vector, budget)
+}
+
+function binary(left: Operand, right: Operand, matching: VectorMatching | null, context: BinaryContext): Vector {
+  const { op, budget } = context
+  if (left instanceof Float64Array) return withDistinctSeries(scalarVectorOperation(right as Vector, left, true, context), budget)
+  if (right instanceof Float64Array) return withDistinctSeries(scalarVectorOperation(left, right, false, context), budget)
+  return (isSetOperator(op) ? setOperation : vectorOperation)(left, right, matching!, context)
+}
+
+function call(
+  { func, strings }: SeriesOperation & { kind: 'call' },
+  input: Vector,
+  [first, second]: readonly Float64Array[],
+  context: OperationContext,
+): Vector {
+  if (checkFunctions.has(func)) return input
+  switch (func) {
+    case 'label_replace':
+      return labelReplace(input, strings, context)
+    case 'label_join':
+      return labelJoin(input, strings, context)
+    case 'clamp':
+      return clamp(input, first!, second!, context)
+    case 'clamp_min':
+      return clamp(input, first!, null, context)
+    case 'clamp_max':
+      return clamp(input, null, first!, context)
+    case 'round':
+      return round(input, first ?? null, context)
+    default: {
+      const ofHistogram = histogramFunctions.get(func)
+      return ofHistogram === undefined ? mapFloats(input, context, floatFunction(func)!) : mapHistograms(input, context, ofHistogram)
+    }
+  }
+}

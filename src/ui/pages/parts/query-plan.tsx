@@ -1,0 +1,49 @@
+// Where the operations of a query have run, and how much has moved between the shards and the coordinator.
+import type { PlanNode, QueryPlan, Transfer } from '../../../../protocols/http/query-plan.ts'
+import { useApi } from '../../load.ts'
+import { State } from '../../parts/elements.tsx'
+import { bytesText, countText } from '../../text.ts'
+
+/** Shows nothing if the query fails, because the tree of its parts has the error. */
+export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | null }) {
+  const time = timeMs === null ? {} : { time: String(timeMs / 1000) }
+  const { answer, problem } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...time })
+  if (answer === null || problem !== '') return null
+  const { root, workers, stages, bytesToShards, bytesToCoordinator } = answer.data
+  if (stages === 0) return <p class="hint">One storage worker evaluates the whole query, so nothing moves.</p>
+  return (
+    <section aria-label="Where it runs">
+      <p>
+        <b>Where it runs.</b> {workers === 1 ? 'One storage worker' : `${countText(workers)} storage workers`} in{' '}
+        {stages === 1 ? 'one stage' : `${stages} stages`}: {bytesText(bytesToShards)} to the shards, {bytesText(bytesToCoordinator)} to the
+        coordinator.
+      </p>
+      <ul class="tree">
+        <Operation node={root} />
+      </ul>
+    </section>
+  )
+}
+
+function Operation({ node: { operation, runsOn, inputs, toShards, toCoordinator, reason } }: { node: PlanNode }) {
+  return (
+    <li>
+      <div class="part">
+        <code class="name">{operation}</code>
+        <State of={runsOn === 'shards' ? 'good' : reason === undefined ? 'off' : 'waiting'}>{runsOn}</State>
+        {toShards !== undefined && <span class="quiet small">receives {transferText(toShards)}</span>}
+        {toCoordinator !== undefined && <span class="quiet small">returns {transferText(toCoordinator)}</span>}
+        {reason !== undefined && <span class="quiet small">because {reason}</span>}
+      </div>
+      {inputs.length > 0 && (
+        <ul>
+          {inputs.map((input, i) => (
+            <Operation key={i} node={input} />
+          ))}
+        </ul>
+      )}
+    </li>
+  )
+}
+
+const transferText = ({ series, bytes }: Transfer): string => `${countText(series)} series, ${bytesText(bytes)}`
