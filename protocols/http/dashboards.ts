@@ -116,6 +116,8 @@ export type FieldData = Readonly<{
   width?: number
   align?: string
   cell?: string
+  /** Whether the column of a table has a filter. */
+  isFilterable?: boolean
 }>
 export type OverrideData = Readonly<{
   matcher: 'byName' | 'byNames' | 'byRegexp' | 'byType' | 'byFrameRefID' | 'byValue'
@@ -127,6 +129,16 @@ export type OverrideData = Readonly<{
 }>
 
 export type TransformationData = Readonly<{ id: string; options: Readonly<Record<string, unknown>> }>
+
+/** The colour schemes of heat maps, by their names in Grafana and D3. */
+export const heatSchemes = [
+  'Spectral', 'RdYlGn', 'Blues', 'Greens', 'Greys', 'Oranges', 'Purples', 'Reds', 'BuGn', 'BuPu', 'GnBu', 'OrRd', 'PuBuGn', 'PuBu', 'PuRd', 'RdPu',
+  'YlGnBu', 'YlGn', 'YlOrBr', 'YlOrRd', 'Turbo', 'Cividis', 'Viridis', 'Magma', 'Inferno', 'Plasma', 'Warm', 'Cool', 'Cubehelix', 'Rainbow', 'Sinebow',
+] as const // prettier-ignore
+export type HeatScheme = (typeof heatSchemes)[number]
+
+/** Without a scheme, cells have the colour `fill` and differ in opacity. `min` and `max` are the counts at the ends of the scale. */
+export type HeatColors = Readonly<{ scheme?: HeatScheme; fill?: string; isReversed?: boolean; min?: number; max?: number }>
 
 export type PanelOptions = Readonly<{
   /** The reducers that turn a series into one value: `lastNotNull`, `mean` … */
@@ -153,6 +165,7 @@ export type PanelOptions = Readonly<{
   /** The heat map counts values itself instead of displaying buckets of the result. */
   countsItself?: boolean
   yUnit?: string
+  heatColors?: HeatColors
   search?: string
   tags?: readonly string[]
   showValue?: string

@@ -49,6 +49,7 @@ export function fieldOf(from: Json): FieldData {
     width: number(custom['width']),
     align: text(custom['align']),
     cell: text(cell['type']) ?? text(custom['displayMode']),
+    isFilterable: typeof custom['filterable'] === 'boolean' ? custom['filterable'] : undefined,
   })
 }
 
@@ -90,6 +91,10 @@ export function linkOf(from: Json): LinkData {
 }
 
 const matchers = ['byName', 'byNames', 'byRegexp', 'byType', 'byFrameRefID', 'byValue'] as const
+
+/** The names of the matchers in these overrides that are not supported. */
+export const unknownMatchers = (overrides: readonly Json[]): readonly string[] =>
+  overrides.map((one) => textOf(recordOf(one['matcher'])['id'])).filter((id) => id !== '' && !matchers.some((known) => known === id))
 
 /** Null for an override that selects fields in an unsupported way. */
 export function overrideOf(from: Json): OverrideData | null {

@@ -8,7 +8,7 @@ export function todaysPanel(panel: Json): Json {
   if (type === 'graph') return graph(panel)
   if (type === 'singlestat' || type === 'grafana-singlestat-panel') return singleStat(panel)
   if ((type === 'table' || type === 'table-old') && !isNew && 'styles' in panel) return table(panel)
-  if (type === 'heatmap' && !isNew && !('calculate' in recordOf(panel['options']))) return heatMap(panel)
+  if (type === 'heatmap' && (!isNew || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options']))) return heatMap(panel)
   if (type === 'grafana-piechart-panel') return pie(panel)
   if (type === 'grafana-polystat-panel') return polygons(panel)
   return panel
@@ -79,7 +79,7 @@ function graph(panel: Json): Json {
     stacking: { mode: panel['stack'] === true ? (panel['percentage'] === true ? 'percent' : 'normal') : 'none' },
     ...axis(left),
     spanNulls: panel['nullPointMode'] === 'connected',
-    ...(thresholds.length > 0 && { thresholdsStyle: { mode: 'line' } }),
+    ...(thresholds.length > 0 && { thresholdsStyle: { mode: thresholdsStyle(thresholds) } }),
   }
   const calcs = ['min', 'max', 'avg', 'current', 'total'].filter((name) => legend[name] === true).map((name) => reducers[name])
   return {
@@ -92,9 +92,8 @@ function graph(panel: Json): Json {
         min: left['min'],
         max: left['max'],
         custom,
-        ...(thresholds.length > 0 && {
-          thresholds: { mode: 'absolute', steps: thresholds.map(({ value }) => ({ value: numberOf(value), color: 'red' })) },
-        }),
+        links: recordOf(panel['options'])['dataLinks'] ?? recordOf(recordOf(panel['fieldConfig'])['defaults'])['links'],
+        ...(thresholds.length > 0 && { thresholds: { mode: 'absolute', steps: thresholdSteps(thresholds) } }),
       },
       overrides,
     },
@@ -108,6 +107,25 @@ function graph(panel: Json): Json {
       reduceOptions: { calcs: [reducerOf(textsOf(recordOf(panel['xaxis'])['values'])[0], 'lastNotNull')] },
     },
   }
+}
+
+function thresholdsStyle(thresholds: readonly Json[]): string {
+  if (!thresholds.some(({ fill }) => fill === true)) return 'line'
+  return thresholds.some(({ line }) => line !== false) ? 'line+area' : 'area'
+}
+
+const thresholdColors: Readonly<Record<string, string>> = { ok: 'green', warning: 'orange' }
+
+/** An old threshold colours the values above it (`gt`) or below it (`lt`); a step colours those up to the next step. */
+function thresholdSteps(thresholds: readonly Json[]): readonly Json[] {
+  const sorted = thresholds.toSorted((a, b) => numberOf(a['value'])! - numberOf(b['value'])!)
+  const colorOf = ({ colorMode, fillColor, lineColor }: Json): string =>
+    (colorMode === 'custom' ? textOf(fillColor ?? lineColor) : thresholdColors[textOf(colorMode)]) || 'red'
+  return [undefined, ...sorted].map((below, i) => {
+    const above = sorted[i]
+    const cause = below !== undefined && below['op'] !== 'lt' ? below : above?.['op'] === 'lt' ? above : null
+    return { value: numberOf(below?.['value']), color: cause === null ? 'transparent' : colorOf(cause) }
+  })
 }
 
 /** Options for drawing lines. `fill` is the opacity in tenths. */
@@ -241,10 +259,16 @@ function style(from: Json): Json {
 
 function heatMap(panel: Json): Json {
   const yAxis = recordOf(panel['yAxis'])
+  const color = recordOf(panel['color'])
   return {
     ...panel,
     fieldConfig: { defaults: {}, overrides: [] },
-    options: { calculate: panel['dataFormat'] !== 'tsbuckets', yAxis: { unit: yAxis['format'] } },
+    options: {
+      calculate: panel['dataFormat'] !== 'tsbuckets',
+      yAxis: { unit: yAxis['format'] },
+      color: { ...color, scheme: textOf(color['colorScheme']).replace(/^interpolate|Default$/g, ''), fill: color['cardColor'] },
+      legend: { show: recordOf(panel['legend'])['show'] === true },
+    },
   }
 }
 

@@ -1,6 +1,14 @@
 // Converts a panel of the classic format for drawing, and names the parts that cannot be shown.
-import type { PanelData, PanelKind, PanelOptions, QueryData } from '../../protocols/http/dashboards.ts'
-import { fieldOf, linkOf, overrideOf } from './fields.ts'
+import {
+  heatSchemes,
+  type FieldData,
+  type HeatColors,
+  type PanelData,
+  type PanelKind,
+  type PanelOptions,
+  type QueryData,
+} from '../../protocols/http/dashboards.ts'
+import { fieldOf, linkOf, overrideOf, unknownMatchers } from './fields.ts'
 import { defined, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 import { todaysPanel } from './old-panels.ts'
 import type { SourceOf } from './sources.ts'
@@ -41,13 +49,16 @@ export function panelOf(given: Json, sourceOf: SourceOf, byId: ReadonlyMap<numbe
   const { queries, others } = withoutQueries.includes(kind) ? { queries: [], others: [] } : queriesOf(panel, sourceOf, byId)
   const transformations = recordsOf(panel['transformations']).filter((one) => one['disabled'] !== true)
   const unknown = transformations.map((one) => textOf(one['id'])).filter((id) => !knownTransformations.has(id))
-  const overrides = recordsOf(config['overrides']).map(overrideOf)
+  const field = fieldOf(recordOf(config['defaults']))
+  const overrides = recordsOf(config['overrides']).flatMap((one) => overrideOf(one) ?? [])
   const isLost = kind === 'none' || (others.length > 0 && queries.length === 0)
   const missing = isLost
     ? notShown(type, kind, others)
     : [
         ...(others.length > 0 ? [`what it asks ${others.join(', ')}`] : []),
         ...(unknown.length > 0 ? [`the transformation ${unknown.join(', ')}`] : []),
+        ...unknownMatchers(recordsOf(config['overrides'])).map((id) => `the override ${id}`),
+        ...unsupportedOptions(kind, options, [field, ...overrides.map((one) => one.field)]),
       ].join(' and ')
   const place = recordOf(panel['gridPos'])
   return {
@@ -74,13 +85,40 @@ export function panelOf(given: Json, sourceOf: SourceOf, byId: ReadonlyMap<numbe
         id: textOf(one['id']),
         options: { ...recordOf(one['options']), ...('filter' in one && { frames: recordOf(one['filter'])['options'] }) },
       })),
-    field: fieldOf(recordOf(config['defaults'])),
-    overrides: overrides.filter((one) => one !== null),
+    field,
+    overrides,
     options: isLost ? {} : optionsOf(kind, options, panel),
     links: recordsOf(panel['links'])
       .map(linkOf)
       .filter(({ url }) => url !== ''),
   }
+}
+
+/** Kinds of panels that draw no element for a single series, which could carry its links. */
+const withoutDataLinks: readonly PanelKind[] = ['heat', 'histogram', 'timeline']
+const unsupportedCells: Readonly<Record<string, string>> = { sparkline: 'sparklines in cells', image: 'images in cells' }
+
+function unsupportedOptions(kind: PanelKind, options: Json, fields: readonly FieldData[]): readonly string[] {
+  const color = recordOf(options['color'])
+  const hasUnknownScheme = color['mode'] !== 'opacity' && textOf(color['scheme']) !== '' && heatColorsOf(color).scheme === undefined
+  return [
+    ...(withoutDataLinks.includes(kind) && fields.some(({ links }) => links !== undefined) ? ['data links'] : []),
+    ...(kind === 'heat' && hasUnknownScheme ? [`the colour scheme ${textOf(color['scheme'])}`] : []),
+    ...(kind === 'table'
+      ? new Set(fields.flatMap(({ cell = '' }) => (Object.hasOwn(unsupportedCells, cell) ? [unsupportedCells[cell]!] : [])))
+      : []),
+  ]
+}
+
+function heatColorsOf(color: Json): HeatColors {
+  const isOpacity = color['mode'] === 'opacity'
+  return defined<HeatColors>({
+    scheme: isOpacity ? undefined : heatSchemes.find((name) => name === color['scheme']),
+    fill: isOpacity ? textOf(color['fill']) : undefined,
+    isReversed: color['reverse'] === true ? true : undefined,
+    min: numberOf(color['min']) ?? undefined,
+    max: numberOf(color['max']) ?? undefined,
+  })
 }
 
 function notShown(type: string, kind: PanelKind, others: readonly string[]): string {
@@ -155,7 +193,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
     textMode: text(options['textMode']),
     ...('legend' in options && {
       legend: {
-        isShown: legend['showLegend'] !== false && mode !== 'hidden',
+        isShown: legend['showLegend'] !== false && legend['show'] !== false && mode !== 'hidden',
         mode,
         placement: textOf(legend['placement'], 'bottom'),
         calcs: textsOf(legend['calcs']),
@@ -175,7 +213,11 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       mode: textOf(options['mode']) || textOf(panel['mode'], 'markdown'),
     }),
     ...(kind === 'pie' && { pieLabels: textsOf(options['displayLabels']), isDonut: options['pieType'] === 'donut' }),
-    ...(kind === 'heat' && { countsItself: options['calculate'] === true, yUnit: text(recordOf(options['yAxis'])['unit']) }),
+    ...(kind === 'heat' && {
+      countsItself: options['calculate'] === true,
+      yUnit: text(recordOf(options['yAxis'])['unit']),
+      heatColors: heatColorsOf(recordOf(options['color'])),
+    }),
     ...(kind === 'dashboards' && {
       search: text(options['query'] ?? panel['query']),
       tags: textsOf(options['tags'] ?? panel['tags']),

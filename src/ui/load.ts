@@ -1,6 +1,6 @@
 // Loads the data of a page, and refreshes it while the page is visible. After an error, the previous data stays.
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import { againMs, ask, formOf, isPassing, type Answer, type Parameters } from './api.ts'
+import { againMs, ask, formOf, isPassing, unreachable, type Answer, type Parameters } from './api.ts'
 
 export type Loaded<T> = Readonly<{ answer: Answer<T> | null; problem: string; isLoading: boolean; again: () => void }>
 
@@ -17,22 +17,29 @@ async function goodMoment(signal: AbortSignal): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 200))
 }
 
+/** A server that hangs, or whose network drops packets, causes no error. It is reported after so many refreshes without a response. */
+const unansweredMax = 3
+
 /** @param path '' if there is nothing to request yet. @param everyMs 0: loads only once. */
 export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0): Loaded<T> {
   const [answer, setAnswer] = useState<Answer<T> | null>(null)
   const [problem, setProblem] = useState('')
   const [isLoading, setLoading] = useState(true)
   const under = useRef<AbortController | null>(null)
+  const unanswered = useRef(0)
   const key = `${path}?${formOf(parameters).toString()}`
   const load = useCallback(
     (isRefresh: boolean) => {
       under.current?.abort()
       if (path === '') return
+      unanswered.current = isRefresh ? unanswered.current + 1 : 0
+      if (unanswered.current > unansweredMax) setProblem(unreachable)
       const own = new AbortController()
       under.current = own
       setLoading(true)
       ask<T>(path, parameters, own.signal).then(
         async (next) => {
+          unanswered.current = 0
           if (isRefresh) await goodMoment(own.signal)
           if (own.signal.aborted) return
           setAnswer(next)
@@ -41,6 +48,7 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
         },
         (thrown: unknown) => {
           if (own.signal.aborted) return
+          unanswered.current = 0
           setProblem(thrown instanceof Error ? thrown.message : String(thrown))
           setLoading(false)
           if (isPassing(thrown)) window.setTimeout(() => own.signal.aborted || load(isRefresh), againMs)

@@ -116,15 +116,29 @@ export function readDuration(text: string): number | null {
   return ms > 0 ? ms : null
 }
 
-/** The time zone that the user has chosen; null: that of the browser. */
-export const chosenZone = (): string | null => remembered('zone')
-export function chooseZone(name: string): void {
-  remember('zone', name === '' ? null : name)
-  format = null
+/** The time zone in the URL, or else the one that the user has chosen; null: that of the browser. */
+export function chosenZone(): string | null {
+  const search = globalThis.location?.search ?? ''
+  if (inUrl.search !== search) inUrl = { search, zone: zoneNamed(new URLSearchParams(search).get('timezone') ?? '') }
+  return inUrl.zone === 'browser' ? null : (inUrl.zone ?? remembered('zone'))
+}
+export const chooseZone = (name: string): void => remember('zone', name === '' ? null : name)
+
+/** Grafana's parameter `timezone`. It is cached, because every formatted time needs it. */
+let inUrl: Readonly<{ search: string; zone: string | null }> = { search: '', zone: null }
+
+/** Null if there is no such zone. */
+export function zoneNamed(name: string): string | null {
+  if (name === '' || name === 'browser') return name || null
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions().timeZone
+  } catch {
+    return null
+  }
 }
 
 /** Created only if a time zone was chosen, because the first use of `Intl` takes a browser as long as loading a small page. */
-let format: Intl.DateTimeFormat | null = null
+let format: Readonly<{ timeZone: string; of: Intl.DateTimeFormat }> | null = null
 
 /** `UTC+1` for the browser's time zone, otherwise a name such as `Berlin`. */
 export function zoneText(): string {
@@ -144,8 +158,9 @@ export function timeText(ms: number): string {
     const at = new Date(ms)
     return `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`
   }
-  format ??= new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone })
-  return format.format(ms)
+  if (format?.timeZone !== timeZone)
+    format = { timeZone, of: new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }) }
+  return format.of.format(ms)
 }
 
 /** `12,345`. */

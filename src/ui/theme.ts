@@ -3,8 +3,9 @@ import { remember, remembered } from './remembered.ts'
 
 export type Theme = '' | 'light' | 'dark'
 
+/** Grafana's parameter `theme` in the URL takes precedence over the preferences. */
 export const chosenTheme = (): Theme => {
-  const found = remembered('theme')
+  const found = new URLSearchParams(location.search).get('theme') ?? remembered('theme')
   return found === 'light' || found === 'dark' ? found : ''
 }
 

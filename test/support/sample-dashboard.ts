@@ -66,6 +66,40 @@ export const sampleDashboard = {
   ],
 }
 
+const toShop = { title: 'Shop of ${__series.name}', url: '/d/shop?var-service=${__field.labels.service}' }
+const toSearch = { title: 'Search', url: 'https://example.org/?q=${__value.text}' }
+const figures = { legend: { placement: 'right', displayMode: 'table', calcs: ['min', 'max', 'mean', 'sum', 'lastNotNull'] } }
+
+/** Options of panels, and a variable with many values. */
+export const detailedDashboard = {
+  uid: 'details',
+  title: 'Details',
+  time: { from: 'now-3h', to: 'now' },
+  templating: { list: [{ name: 'pod', type: 'custom', query: Array.from({ length: 4000 }, (_, i) => `pod-${i}`).join(',') }] },
+  panels: [
+    panel('stat', 'Orders of $pod', [0, 0, 4, 4], wave(84, 12, 'orders'), {}, { links: [toShop] }),
+    panel(
+      'table',
+      'Services',
+      [4, 0, 5, 7],
+      services(123456, 9),
+      {},
+      { unit: 'bytes', links: [toShop, toSearch], custom: { filterable: true } },
+    ),
+    panel('heatmap', 'Sizes', [9, 0, 15, 7], services(120, 40), { options: { calculate: true, color: { scheme: 'Oranges' } } }),
+    panel(
+      'timeseries',
+      'Load',
+      [0, 7, 14, 8],
+      services(70, 60),
+      { options: figures },
+      { unit: 'Bps', links: [toShop], custom: { thresholdsStyle: { mode: 'line+area' } } },
+    ),
+    panel('timeseries', 'Narrow', [14, 7, 10, 8], services(70, 60), { options: figures }, { unit: 'Bps' }),
+    panel('timeseries', 'Stock', [0, 15, 24, 30], 'stock{job="shop"}', { timeFrom: '1m' }),
+  ],
+}
+
 export const hostileDashboard = {
   uid: 'hostile',
   title: markup,

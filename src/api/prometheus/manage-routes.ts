@@ -43,18 +43,18 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
       needsReady: false,
       handler: ({ query }) => redirect(`${externalPath}/query?${escapeQuery(query)}`),
     },
-    {
+    // Grafana's URLs of a dashboard and of a single panel, which have a title after the uid that can be ignored
+    ...Object.entries({ '/d': '', '/d-solo': '&solo=1' }).map(([folder, more]): Route => ({
       methods: get,
-      path: '/d/*',
+      path: `${folder}/*`,
       right: 'login',
-      label: '/d/*uid',
+      label: `${folder}/*uid`,
       needsReady: false,
-      // Grafana's URL of a dashboard, which has a title after the uid that can be ignored
       handler: ({ parameters, query }) => {
-        const uid = (parameters['*'] ?? '').split('/')[0]!
-        return redirect(`${externalPath}/dashboard?${escapeQuery(`uid=${encodeURIComponent(uid)}${query === '' ? '' : `&${query}`}`)}`)
+        const uid = encodeURIComponent((parameters['*'] ?? '').split('/')[0]!)
+        return redirect(`${externalPath}/dashboard?${escapeQuery(`uid=${uid}${more}${query === '' ? '' : `&${query}`}`)}`)
       },
-    },
+    })),
     ...formerFolders.flatMap((folder): Route[] => [
       { methods: get, path: folder, right: 'login', needsReady: false, handler: () => redirect(externalPath + home) },
       {

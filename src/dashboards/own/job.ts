@@ -9,6 +9,9 @@ const panelsMax = 60
 /** Metrics that most programs have, which come last. */
 const usual = /^(go|process|promhttp|python|jvm|nodejs|scrape|net_conntrack|up$)/
 
+/** Series that rules write. They have the label `job` of their alerts, but the job does not expose them. */
+const ofAlerts = /^ALERTS(_FOR_STATE)?$/
+
 /** Metrics that are timestamps, which are shown as the time since then. */
 const isTime = /(_timestamp|_time)_seconds$/
 
@@ -31,7 +34,7 @@ export function jobDashboard(job: string, names: readonly string[], types: Metri
         : (metadata?.type ?? '') === 'counter' || shown.endsWith('_total')
           ? 'counter'
           : 'gauge'
-    if (!/_(created|info)$/.test(shown)) metrics.set(shown, { name: shown, kind, help: metadata?.help ?? '' })
+    if (!/_(created|info)$/.test(shown) && !ofAlerts.test(shown)) metrics.set(shown, { name: shown, kind, help: metadata?.help ?? '' })
   }
   const sorted = [...metrics.values()].sort(
     (a, b) => Number(usual.test(a.name)) - Number(usual.test(b.name)) || a.name.localeCompare(b.name),

@@ -26,7 +26,7 @@ export const promhive = dashboard({
         stat('Targets down', { down: 'count(up == 0) or vector(0)' }, { worse: [1, 5] }),
         stat('Alerts that fire', { alerts: 'count(ALERTS{alertstate="firing"}) or vector(0)' }, { worse: [1, 10] }),
         stat('Memory', { memory: `sum(process_resident_memory_bytes{${of}})` }, { unit: 'bytes' }),
-        stat('Processors used', { used: `sum(${rate('process_cpu_seconds_total')})` }),
+        stat('CPU used', { used: `sum(${rate('process_cpu_seconds_total')})` }),
       ],
     },
     {
@@ -35,7 +35,8 @@ export const promhive = dashboard({
         graph('Samples taken in', 'short', {
           '{{instance}}': `sum by (instance) (${rate('prometheus_tsdb_head_samples_appended_total')})`,
         }),
-        graph('Duration of scrapes', 's', halfAndMost('prometheus_target_scrape_duration_seconds')),
+        // The server's own histogram of scrapes stays empty unless a job has extra_scrape_metrics
+        graph('Duration of scrapes', 's', { median: 'quantile(0.5, scrape_duration_seconds)', slowest: 'max(scrape_duration_seconds)' }),
         stack('Targets by pool', 'short', {
           '{{scrape_job}}': `sum by (scrape_job) (prometheus_target_scrape_pool_targets{${of}})`,
         }),
@@ -96,7 +97,7 @@ export const promhive = dashboard({
       title: 'Process',
       panels: [
         graph('Memory', 'bytes', { '{{instance}}': `process_resident_memory_bytes{${of}}` }),
-        graph('Processors used', 'short', { '{{instance}}': rate('process_cpu_seconds_total') }),
+        graph('CPU used', 'short', { '{{instance}}': rate('process_cpu_seconds_total') }),
       ],
     },
     {

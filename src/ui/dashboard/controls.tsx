@@ -2,7 +2,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import { useAway } from '../parts/away.ts'
 import { nowMs } from '../clock.ts'
-import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
 import { FilterControl } from './variables/filter-control.tsx'
 import { readTime, timeText } from '../text.ts'
 import type { Shown } from './queries.ts'
@@ -94,6 +93,9 @@ export function TimeControls({ from, to, refresh, shown, set, again }: TimeProps
   )
 }
 
+/** A variable with more options than this gets a search field. */
+const listedMax = 15
+
 type VariableProps = Readonly<{ held: Held; choose: (values: readonly string[]) => void }>
 
 export function VariableControl({ held, choose }: VariableProps) {
@@ -107,7 +109,8 @@ export function VariableControl({ held, choose }: VariableProps) {
     )
   }
   if (variable.kind === 'filters') return <FilterControl held={held} label={label} choose={choose} />
-  if (variable.isMulti) return <ManyValues held={held} label={label} choose={choose} />
+  if (variable.isMulti || (options.length > listedMax && variable.auto === null))
+    return <ManyValues held={held} label={label} choose={choose} />
   const value = isAuto ? '$__auto' : (chosen[0] ?? '')
   const isOther = value !== '' && !isAuto && value !== allValue && !options.some((one) => one.value === value)
   return (
@@ -128,18 +131,18 @@ export function VariableControl({ held, choose }: VariableProps) {
   )
 }
 
-/** Switches an annotation of the file on or off. */
-export function AnnotationControl({ annotation, isOn, set }: { annotation: AnnotationData; isOn: boolean; set: (isOn: boolean) => void }) {
+/** Switches a kind of marks on or off. */
+export function MarksControl({ name, isOn, set }: { name: string; isOn: boolean; set: (isOn: boolean) => void }) {
   return (
     <label>
-      <input type="checkbox" checked={isOn} onChange={() => set(!isOn)} /> {annotation.name.slice(0, 200) || 'Marks'}
+      <input type="checkbox" checked={isOn} onChange={() => set(!isOn)} /> {name.slice(0, 200) || 'Marks'}
     </label>
   )
 }
 
 const shownMax = 200
 
-/** Selects any number of values, which can be searched. The text itself may also be used as a value or pattern, such as `web-.*`. */
+/** Selects one or several values, which can be searched. The text itself may also be used as a value or pattern, such as `web-.*`. */
 function ManyValues({ held, label, choose }: VariableProps & { label: string }) {
   const { variable, options, chosen } = held
   const [isOpen, setOpen] = useState(false)
@@ -154,7 +157,15 @@ function ManyValues({ held, label, choose }: VariableProps & { label: string }) 
   }
   const place = useAway<HTMLSpanElement>(isOpen, close)
   const isAll = wanted[0] === allValue
+  const kind = variable.isMulti ? 'checkbox' : 'radio'
+  useEffect(() => place.current?.querySelector('input')?.focus(), [isOpen])
   const toggle = (value: string): void => {
+    if (!variable.isMulti) {
+      setOpen(false)
+      setTyped('')
+      place.current?.querySelector('button')?.focus()
+      return choose([value])
+    }
     const without = wanted.filter((one) => one !== value && one !== allValue)
     setWanted(wanted.includes(value) ? without : [...without, value])
   }
@@ -175,18 +186,25 @@ function ManyValues({ held, label, choose }: VariableProps & { label: string }) 
             onInput={(event) => setTyped(event.currentTarget.value)}
             onKeyDown={(event) => {
               if (event.key !== 'Enter' || typed.trim() === '') return
-              toggle(matching.length === 1 ? matching[0]!.value : typed.trim())
+              // The key would also press the button that gets the focus
+              event.preventDefault()
+              toggle((matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim()))?.value ?? typed.trim())
               setTyped('')
             }}
           />
           {variable.hasAll && typed === '' && (
             <label>
-              <input type="checkbox" checked={isAll} onChange={() => setWanted(isAll ? valuesOf(held).slice(0, 1) : [allValue])} /> All
+              <input
+                type={kind}
+                checked={isAll}
+                onChange={() => (variable.isMulti ? setWanted(isAll ? valuesOf(held).slice(0, 1) : [allValue]) : toggle(allValue))}
+              />{' '}
+              All
             </label>
           )}
           {[...others.map((value) => ({ text: value, value })), ...matching.slice(0, shownMax)].map((one) => (
             <label key={one.value}>
-              <input type="checkbox" checked={wanted.includes(one.value)} onChange={() => toggle(one.value)} /> {one.text.slice(0, 200)}
+              <input type={kind} checked={wanted.includes(one.value)} onChange={() => toggle(one.value)} /> {one.text.slice(0, 200)}
             </label>
           ))}
           {matching.length > shownMax && <span class="quiet small">{matching.length - shownMax} more: type to find them</span>}

@@ -85,7 +85,9 @@ export function shownValue(
   const color = visible(mapping?.color || colorFor(value, display, range, index, theme), theme, ratio)
   if (mapping !== undefined && mapping.text !== '') return { text: mapping.text, color }
   if (value === null) return { text: display.noValue ?? 'no data', color }
-  if (kind === 'time') return { text: withUnit(value as number, display.unit ?? 'dateTimeAsIso'), color }
+  // The unit of a panel's numbers does not apply to its times
+  if (kind === 'time')
+    return { text: withUnit(value as number, /^(dateTime|time:)/.test(display.unit ?? '') ? display.unit : 'dateTimeAsIso'), color }
   return { text: typeof value === 'number' ? withUnit(value, display.unit, display.decimals) : value, color }
 }
 

@@ -5,16 +5,20 @@ import { inAddress, type Held, type Scope } from './variables/variables.ts'
 
 export type Followed = Readonly<{ title: string; href: string; isElsewhere: boolean }>
 
-/** The row of a table that a link may refer to. */
+/** The value that a data link refers to, with its series, and with its row if it is in a table. */
 export type Row = Readonly<{
   value: string
+  name?: string
+  timeMs?: number
   cells: readonly Readonly<{ name: string; text: string }>[]
   labels: Readonly<Record<string, string>>
 }>
 
-function ofRow(url: string, { value, cells, labels }: Row): string {
-  const text = (found: string | undefined): string => encodeURIComponent(found ?? '')
-  return url
+function ofRow(template: string, { value, name, timeMs, cells, labels }: Row, escape: (text: string) => string): string {
+  const text = (found: string | undefined): string => escape(found ?? '')
+  return template
+    .replace(/\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g, () => text(name))
+    .replace(/\$\{__value\.time(?::\w+)?\}/g, () => String(timeMs ?? ''))
     .replace(/\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g, (_, a?: string, b?: string) => {
       const name = a ?? b ?? ''
       return text((cells.find((cell) => cell.name === name) ?? cells[Number(name)])?.text)
@@ -37,13 +41,13 @@ const variablesOf = (scope: Scope): string =>
 /** Null if the link must not be opened. @param time `from=…&to=…` of the page. */
 export function followed(link: LinkData, scope: Scope, time: string, row?: Row): Followed | null {
   const all = { ...scope, __url_time_range: time, __all_variables: variablesOf(scope) }
-  const own = row === undefined ? link.url : ofRow(link.url, row)
+  const own = row === undefined ? link.url : ofRow(link.url, row, encodeURIComponent)
   let url = inAddress(own, all).trim()
   const added = [...(link.keepsTime ? [time] : []), ...(link.keepsVariables ? [variablesOf(scope)] : [])]
     .filter((part) => part !== '')
     .join('&')
   if (added !== '') url += `${url.includes('?') ? '&' : '?'}${added}`
-  const title = link.title || 'Open'
+  const title = (row === undefined ? link.title : ofRow(link.title, row, String)) || 'Open'
   const dashboard = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/.exec(url)
   if (dashboard !== null)
     return { title, href: `dashboard?uid=${dashboard[1]!}${dashboard[2] === undefined ? '' : `&${dashboard[2]}`}`, isElsewhere: false }

@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { ask } from '../api.ts'
+import { levelOf, rankOf } from '../severity.ts'
 import type { LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
 import type { Ask, Shown } from './queries.ts'
@@ -70,16 +71,25 @@ function newVersions(series: SeriesData['result'], startMs: number, stepMs: numb
   })
 }
 
+/** The worst alerts come last, so that they are drawn over the others. */
 function firing(series: SeriesData['result'], stepMs: number): PageMarks {
-  return series.flatMap(({ metric, values = [] }) => {
-    const spans: { fromMs: number; toMs: number }[] = []
-    for (const [seconds] of values) {
-      const last = spans.at(-1)
-      if (last !== undefined && seconds * 1000 - last.toMs <= stepMs) last.toMs = seconds * 1000
-      else spans.push({ fromMs: seconds * 1000, toMs: seconds * 1000 })
-    }
-    return spans.map((span) => ({ ...span, kind: 'firing' as const, text: `${metric['alertname'] ?? ''} fires`, labels: metric }))
-  })
+  return series
+    .toSorted((a, b) => rankOf(b.metric) - rankOf(a.metric))
+    .flatMap(({ metric, values = [] }) => {
+      const spans: { fromMs: number; toMs: number }[] = []
+      for (const [seconds] of values) {
+        const last = spans.at(-1)
+        if (last !== undefined && seconds * 1000 - last.toMs <= stepMs) last.toMs = seconds * 1000
+        else spans.push({ fromMs: seconds * 1000, toMs: seconds * 1000 })
+      }
+      return spans.map((span) => ({
+        ...span,
+        kind: 'firing' as const,
+        level: levelOf(metric),
+        text: `${metric['alertname'] ?? ''} fires`,
+        labels: metric,
+      }))
+    })
 }
 
 const placeLabels = ['job', 'instance', 'namespace', 'cluster'] as const

@@ -1,4 +1,5 @@
 // Reads times as Grafana writes them: `now-6h`, `now/d`, milliseconds, ISO; and durations with one or several units.
+import { readTime, timeText } from '../text.ts'
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, M: 2592e6, y: 31536e6 }
 
@@ -48,28 +49,38 @@ export function timeOf(text: string, nowMs: number, isEnd: boolean): number | nu
     if (step.startsWith('/')) ms = edgeOf(ms, unit!, isEnd)
     else ms = moved(ms, (sign === '-' ? -1 : 1) * Number(count === '' ? 1 : count), unit!)
   }
-  return ms
+  return Number.isNaN(ms) ? null : ms
 }
+
+/** Applies `change` to the calendar and clock of the chosen time zone, which it gets as the UTC fields of a date. */
+function onCalendar(ms: number, change: (at: Date) => void): number {
+  if (!(Math.abs(ms) < 1e14)) return ms
+  const at = new Date(Date.parse(`${timeText(ms).replace(' ', 'T')}Z`) + (ms % 1000))
+  change(at)
+  return (readTime((at.toJSON() ?? '').slice(0, 19)) ?? NaN) + at.getUTCMilliseconds()
+}
+
+const monthsOf: Readonly<Record<string, number>> = { M: 1, y: 12 }
 
 function moved(ms: number, count: number, unit: string): number {
-  if (unit !== 'M' && unit !== 'y') return ms + count * unitMs[unit]!
-  const at = new Date(ms)
-  if (unit === 'M') at.setMonth(at.getMonth() + count)
-  else at.setFullYear(at.getFullYear() + count)
-  return at.getTime()
+  const months = monthsOf[unit]
+  return months === undefined ? ms + count * unitMs[unit]! : onCalendar(ms, (at) => at.setUTCMonth(at.getUTCMonth() + count * months))
 }
 
-/** Beginning or end of the minute, day, … in the time zone of the browser. */
+/** Beginning or end of the minute, day, … in the chosen time zone. */
 function edgeOf(ms: number, unit: string, isEnd: boolean): number {
   if (unit === 's' || unit === 'm') {
     const start = Math.floor(ms / unitMs[unit]!) * unitMs[unit]!
     return isEnd ? start + unitMs[unit]! - 1 : start
   }
-  const at = new Date(ms)
-  at.setMinutes(0, 0, 0)
-  if (unit !== 'h') at.setHours(0)
-  if (unit === 'w') at.setDate(at.getDate() - ((at.getDay() + 6) % 7))
-  if (unit === 'M' || unit === 'y') at.setDate(1)
-  if (unit === 'y') at.setMonth(0)
-  return isEnd ? moved(at.getTime(), 1, unit === 'w' ? 'w' : unit) - 1 : at.getTime()
+  const edge = onCalendar(ms, (at) => {
+    at.setUTCMinutes(0, 0, 0)
+    if (unit !== 'h') at.setUTCHours(0)
+    if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 6) % 7))
+    if (unit === 'M' || unit === 'y') at.setUTCDate(1)
+    if (unit === 'y') at.setUTCMonth(0)
+    if (isEnd && unit in monthsOf) at.setUTCMonth(at.getUTCMonth() + monthsOf[unit]!)
+    else if (isEnd) at.setTime(at.getTime() + unitMs[unit]!)
+  })
+  return isEnd ? edge - 1 : edge
 }

@@ -44,8 +44,8 @@ export function fitted(plot: uPlot, box: HTMLElement, heightOf = (): number => p
 /** The sides of a cell in seconds and in units of the other axis. `share` is relative to the fullest cell. */
 type Cell = Readonly<{ from: number; to: number; low: number; high: number; share: number }>
 
-/** The fuller a cell, the darker it is. */
-export function drawCells(plot: uPlot, color: string, cells: readonly Cell[]): void {
+/** @param color one colour, which is more opaque in fuller cells, or a colour for each share. */
+export function drawCells(plot: uPlot, color: string | ((share: number) => string), cells: readonly Cell[]): void {
   const { ctx, bbox } = plot
   // Rounds to whole pixels, because cells that share a pixel would have a visible seam
   const pixel = (value: number, axis: 'x' | 'y'): number => Math.round(plot.valToPos(value, axis, true))
@@ -53,10 +53,10 @@ export function drawCells(plot: uPlot, color: string, cells: readonly Cell[]): v
   ctx.beginPath()
   ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height)
   ctx.clip()
-  ctx.fillStyle = color
   for (const { from, to, low, high, share } of cells) {
+    ctx.fillStyle = typeof color === 'string' ? color : color(share)
     // A square root makes small counts visible next to large ones
-    ctx.globalAlpha = 0.08 + 0.92 * Math.sqrt(share)
+    if (typeof color === 'string') ctx.globalAlpha = 0.08 + 0.92 * Math.sqrt(share)
     const [left, top] = [pixel(from, 'x'), pixel(high, 'y')]
     ctx.fillRect(left, top, Math.max(1, pixel(to, 'x') - left), Math.max(1, pixel(low, 'y') - top))
   }

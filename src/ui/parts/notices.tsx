@@ -1,5 +1,7 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
+import { useEffect } from 'preact/hooks'
 import { useApi } from '../load.ts'
+import { setOutage } from '../outage.ts'
 
 type Notice = Readonly<{ text: string; active: boolean }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
@@ -8,8 +10,9 @@ export function Notices({ path }: Readonly<{ path: string }>) {
   const { answer, problem } = useApi<readonly Notice[]>(path, {}, 5_000)
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))
+  useEffect(() => setOutage(problem), [problem])
   return (
-    <div role="status">
+    <div role="status" class={problem === '' ? '' : 'pinned'}>
       {/* the page below may say it, too */}
       {problem !== '' && <p class="notice outage">{problem}</p>}
       {problem === '' &&

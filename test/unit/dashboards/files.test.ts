@@ -130,6 +130,18 @@ it.each([
     'not shown: what it asks MySQL',
   ],
   ['a transformation', { transformations: [{ id: 'heatmap' }] }, 'not shown: the transformation heatmap'],
+  ['data links of a timeline', { type: 'state-timeline', fieldConfig: { defaults: { links: [{ url: 'd/x' }] } } }, 'not shown: data links'],
+  [
+    'an unknown colour scheme',
+    { type: 'heatmap', options: { calculate: true, color: { scheme: 'Sepia' } } },
+    'not shown: the colour scheme Sepia',
+  ],
+  ['an unknown override', { fieldConfig: { overrides: [{ matcher: { id: 'byMood' } }] } }, 'not shown: the override byMood'],
+  [
+    'sparklines',
+    { type: 'table', fieldConfig: { defaults: { custom: { cellOptions: { type: 'sparkline' } } } } },
+    'not shown: sparklines in cells',
+  ],
   ['nothing', { datasource: '$datasource' }, ''],
 ])('the panel names %s', (_, more, missing) => {
   expect(panel(more).missing).toBe(missing)
@@ -179,7 +191,35 @@ it('recording rules are followed in both directions', () => {
   expect([...relatedMetrics(['b'], rules)].sort()).toEqual(['a:b', 'b'])
 })
 
+it('converts the threshold areas and data links of an old graph', () => {
+  const thresholds = [{ value: 90, op: 'gt', colorMode: 'critical', fill: true }, { value: 10, op: 'lt', colorMode: 'warning' }] // prettier-ignore
+  const { field } = panel({ type: 'graph', thresholds, options: { dataLinks: [{ url: 'd/x' }] } })
+  expect(field).toMatchObject({ thresholdsStyle: 'line+area', links: [{ url: 'd/x' }] })
+  expect(field.thresholds.steps.map(({ value, color }) => [value, color])).toEqual([[null, 'orange'], [10, 'transparent'], [90, 'red']]) // prettier-ignore
+})
+
+it.each([
+  [
+    { options: { calculate: false, color: { mode: 'scheme', scheme: 'Turbo', reverse: true } } },
+    { scheme: 'Turbo', isReversed: true },
+    undefined,
+  ],
+  [{ color: { mode: 'spectrum', colorScheme: 'interpolateOranges' }, legend: { show: true } }, { scheme: 'Oranges' }, true],
+  [
+    { fieldConfig: {}, dataFormat: 'tsbuckets', color: { mode: 'opacity', cardColor: '#b4ff00', max: 5 } },
+    { fill: '#b4ff00', max: 5 },
+    false,
+  ],
+])('keeps the colours and the legend of the heat map %j', (more, colors, hasLegend) => {
+  const { options } = panel({ type: 'heatmap', ...more })
+  expect([options.heatColors, options.legend?.isShown]).toEqual([colors, hasLegend])
+})
+
 describe('own dashboards', () => {
+  it('leave the series of alerts out of a job', () => {
+    const { panels } = open(jobDashboard('a', ['ALERTS', 'ALERTS_FOR_STATE', 'stock'], new Map()))
+    expect(panels.filter(({ kind }) => kind !== 'row').map(({ title }) => title)).toEqual(['stock'])
+  })
   const job = jobDashboard('my app', ['up', 'took_seconds_bucket', 'took_seconds_sum', 'took_seconds_count', 'hits_total', 'a.b', 'size_bytes'], new Map([['a.b', { type: 'gauge', help: 'Help.' }]])) // prettier-ignore
   it.each([...ownDashboards.map(({ dashboard }) => dashboard), job].map((one) => [one.title, one]))('%s is drawn whole', (_, dashboard) => {
     const { panels, variables } = open(dashboard)

@@ -2,6 +2,7 @@
 import { largest } from '../../extremes.ts'
 import { visible } from '../colors.ts'
 import { rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
+import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import type { Cell } from '../reduce.ts'
 import { usePageColors } from '../theme-colors.ts'
@@ -11,7 +12,7 @@ type Bar = Readonly<{ name: string; value: Cell; item: Item }>
 
 const barsMax = 100
 
-function Bars({ bars, count }: { bars: readonly Bar[]; count: number }) {
+function Bars({ bars, count, linking }: { bars: readonly Bar[]; count: number; linking: Linking }) {
   const colors = usePageColors()
   const numbers = bars.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : []))
   const most = Math.max(0, largest(numbers))
@@ -29,7 +30,11 @@ function Bars({ bars, count }: { bars: readonly Bar[]; count: number }) {
             <span class="track">
               <i style={{ width: `${share * 100}%`, background: visible(color, colors.theme, 3) || colors.main }} />
             </span>
-            <b style={color === '' ? {} : { color }}>{text}</b>
+            <b style={color === '' ? {} : { color }}>
+              <Linked choice={choiceOf(item, value, { name })} linking={linking}>
+                {text}
+              </Linked>
+            </b>
           </div>
         )
       })}
@@ -38,18 +43,18 @@ function Bars({ bars, count }: { bars: readonly Bar[]; count: number }) {
   )
 }
 
-export default function BarsPanel({ panel, answer }: PanelProps) {
+export default function BarsPanel({ panel, answer, linking }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
-  return <Bars bars={singles} count={count} />
+  return <Bars linking={linking} bars={singles} count={count} />
 }
 
 /** A bar for each number in each row, with the text or time of the row as its name. A series has one bar, for its newest value. */
-export function ColumnsPanel({ panel, answer }: PanelProps) {
+export function ColumnsPanel({ panel, answer, linking }: PanelProps) {
   const byFrame = [...Map.groupBy(answer.items, ({ frame }) => frame).values()]
   const isSeries = byFrame.every((items) => items.every(({ field }) => field.kind !== 'string'))
   if (isSeries) {
     const { singles, count } = singlesOf(panel, answer.frames)
-    return <Bars bars={singles} count={count} />
+    return <Bars linking={linking} bars={singles} count={count} />
   }
   const bars = byFrame.flatMap((items) => {
     const names = items.find(({ name }) => name === panel.options.xField) ?? items.find(({ field }) => field.kind === 'string')
@@ -62,12 +67,12 @@ export function ColumnsPanel({ panel, answer }: PanelProps) {
       })),
     )
   })
-  return <Bars bars={bars.slice(0, barsMax)} count={bars.length} />
+  return <Bars linking={linking} bars={bars.slice(0, barsMax)} count={bars.length} />
 }
 
 const spans = 20
 
-export function HistogramPanel({ answer }: PanelProps) {
+export function HistogramPanel({ answer, linking }: PanelProps) {
   const items = answer.items.filter(({ field }) => field.kind === 'number')
   const values = items.flatMap(({ field }) =>
     field.values.filter((value): value is number => typeof value === 'number' && Number.isFinite(value)),
@@ -85,5 +90,5 @@ export function HistogramPanel({ answer }: PanelProps) {
     value: count,
     item,
   }))
-  return <Bars bars={bars} count={bars.length} />
+  return <Bars linking={linking} bars={bars} count={bars.length} />
 }

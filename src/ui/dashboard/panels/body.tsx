@@ -43,15 +43,12 @@ export function loadFirstBodies(panels: readonly Readonly<{ kind: PanelKind }>[]
 
 /** Null until the code has been loaded. */
 export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
-  const [body, setBody] = useState<{ Found: Body } | null>(() => (loaded.has(kind) ? { Found: loaded.get(kind)! } : null))
+  const [, setLoaded] = useState<PanelKind | null>(null)
+  const body = loaded.get(kind) ?? null
   useEffect(() => {
-    if (!isWanted || body !== null) return
-    load(kind).then(
-      (Found) => Found !== null && setBody({ Found }),
-      () => {},
-    )
-  }, [isWanted])
-  return body?.Found ?? null
+    if (isWanted && body === null) load(kind).then(() => setLoaded(kind), () => {}) // prettier-ignore
+  }, [isWanted, kind])
+  return body
 }
 
 /** Kinds of panels without queries. */

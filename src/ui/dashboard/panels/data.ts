@@ -1,7 +1,8 @@
 // Requests the data of a panel, while it is in view, and again as time passes.
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { againMs, isPassing } from '../../api.ts'
+import { nowMs } from '../../clock.ts'
 import { framesOf, type Frame } from '../frames.ts'
 import { itemsOf, type Item } from '../fields.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
@@ -20,18 +21,29 @@ export type PanelAnswer = Readonly<{
 }>
 export type PanelInput = Readonly<{ panel: PanelData; shown: Shown; widthPx: number; scrapeMs: number; scope: Scope }>
 
-/** Null until the first answer. @param isInView panels that are not in view send no queries. */
+/**
+ * `answer` is null until the first one. It is stale if a refresh has failed; `answeredMs` is when it arrived, 0 if never.
+ * @param isInView panels that are not in view send no queries.
+ */
 export function usePanelAnswer(
   { panel, shown, widthPx, scrapeMs, scope }: PanelInput,
   isInView: boolean,
-): Readonly<{ answer: PanelAnswer | null; isLoading: boolean }> {
+): Readonly<{ answer: PanelAnswer | null; isLoading: boolean; isStale: boolean; answeredMs: number }> {
   const [answer, setAnswer] = useState<PanelAnswer | null>(null)
   const [isLoading, setLoading] = useState(false)
+  const [isStale, setStale] = useState(false)
+  const answeredMs = useRef(0)
   const [tries, setTries] = useState(0)
   /** Identifies the request whose answer is shown. */
   const known = useRef('')
   const asks = asksOf(panel, shown, widthPx, scrapeMs, scope)
-  const key = JSON.stringify(asks.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]))
+  // An answer depends on these settings, too, and they change with the file
+  const settings = useMemo(
+    () => JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
+    [panel],
+  )
+  const key =
+    settings + JSON.stringify(asks.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]))
   useEffect(() => {
     if (!isInView || known.current === key) return
     const own = new AbortController()
@@ -44,6 +56,8 @@ export function usePanelAnswer(
       const next = await prepared(panel, asks, results)
       if (own.signal.aborted) return
       // While the server cannot be reached, the previous data stays
+      setStale(failures.some(isPassing))
+      if (!failures.some(isPassing)) answeredMs.current = nowMs()
       setAnswer((before) =>
         failures.some(isPassing) && before !== null
           ? before
@@ -53,7 +67,7 @@ export function usePanelAnswer(
     })
     return () => own.abort()
   }, [key, isInView, tries])
-  return { answer, isLoading }
+  return { answer, isLoading, isStale, answeredMs: answeredMs.current }
 }
 
 async function prepared(

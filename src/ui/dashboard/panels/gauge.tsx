@@ -2,12 +2,13 @@
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { visible } from '../colors.ts'
 import { rangeOf, shownValue, singlesOf, type Range } from '../fields.ts'
+import { choiceOf, Linked } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 
 const [fromDegrees, toDegrees] = [-120, 120]
 
-export default function GaugePanel({ panel, answer }: PanelProps) {
+export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { singles } = singlesOf(panel, answer.frames)
   return (
@@ -30,7 +31,11 @@ export default function GaugePanel({ panel, answer }: PanelProps) {
                 <path key={at} d={arc(from, to, 48.5)} fill="none" stroke={visible(own, colors.theme, 3) || colors.rule} stroke-width="2" />
               ))}
             </svg>
-            <b style={color === '' ? {} : { color }}>{text}</b>
+            <b style={color === '' ? {} : { color }}>
+              <Linked choice={choiceOf(item, value)} linking={linking}>
+                {text}
+              </Linked>
+            </b>
             {(singles.length > 1 || panel.title === '') && <span class="name-of">{name.slice(0, 200)}</span>}
           </div>
         )

@@ -4,12 +4,12 @@ import uPlot, { type AlignedData } from 'uplot'
 import { largest } from '../../extremes.ts'
 import { timeText } from '../../text.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
-import { Legend } from './legend.tsx'
+import { choiceOf } from './data-links.tsx'
+import { isBeside, Legend } from './legend.tsx'
 import { axisRange, axisTexts, linesOf, type Line, type Lines } from './lines.ts'
 import { drawMarks, type Mark } from '../marks.ts'
 import type { PanelProps } from './props.ts'
-import { thresholdColor } from '../fields.ts'
-import { visible } from '../colors.ts'
+import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
 
@@ -18,13 +18,13 @@ const isBinary = (unit = ''): boolean => /^([kmgtp]?(bytes|bits)|bin[Bb]ps)$/.te
 
 const spreadOf = (count: number): number => (count > 50 ? 0.6 : 1)
 
-export default function GraphPanel({ panel, answer, shown, zoom, marks }: PanelProps) {
+export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
   const [only, setOnly] = useState<number | null>(null)
-  const latest = useRef({ zoom, marks })
-  latest.current = { zoom, marks }
+  const latest = useRef({ zoom, marks, linking })
+  latest.current = { zoom, marks, linking }
   /** Position of the pointer, because a new graph does not know it. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
   const [pointed, setPointed] = useState<Readonly<{ at: number; left: number; top: number; near: number | null }> | null>(null)
@@ -50,6 +50,12 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks }: PanelP
         setPointed(typeof idx === 'number' ? { at: idx, left, top, near } : null)
       },
     ]
+    // uPlot swallows the click that ends a zoom
+    made.over.addEventListener('click', () => {
+      const [line, at] = [lines[near ?? (lines.length === 1 ? 0 : -1)], made.cursor.idx]
+      if (line?.item.display.links === undefined || typeof at !== 'number') return
+      latest.current.linking.choose(choiceOf(line.item, line.values[at], { timeMs: Math.round(times[at]! * 1000) }))
+    })
     made.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
     const end = fitted(made, box, () => Math.max(60, box.clientHeight))
     plot.current = made
@@ -70,7 +76,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks }: PanelP
     }
   }, [only, drawn])
   return (
-    <div class={`with-legend ${panel.options.legend?.placement === 'right' ? 'beside' : ''}`}>
+    <div class={`with-legend ${isBeside(panel.options.legend, widthPx) ? 'beside' : ''}`}>
       <div
         ref={place}
         class="plot"
@@ -87,7 +93,14 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks }: PanelP
           />
         )}
       </div>
-      <Legend lines={lines} options={panel.options.legend} only={only} choose={(index) => setOnly(only === index ? null : index)} />
+      <Legend
+        linking={linking}
+        widthPx={widthPx}
+        lines={lines}
+        options={panel.options.legend}
+        only={only}
+        choose={(index) => setOnly(only === index ? null : index)}
+      />
     </div>
   )
 }
@@ -263,25 +276,4 @@ function isSparse(column: ArrayLike<number | null | undefined>): boolean {
     last = i
   }
   return last >= 0
-}
-
-function drawThresholds(plot: uPlot, lines: readonly Line[], colors: PageColors): void {
-  const line = lines.find(({ item }) => (item.display.thresholdsStyle ?? 'off') !== 'off')
-  if (line === undefined) return
-  const { thresholds } = line.item.display
-  const { ctx, bbox } = plot
-  ctx.save()
-  ctx.lineWidth = devicePixelRatio
-  ctx.setLineDash([6 * devicePixelRatio, 4 * devicePixelRatio])
-  for (const { value } of thresholds?.steps ?? []) {
-    if (value === null) continue
-    const y = plot.valToPos(value, line.scale, true)
-    if (y < bbox.top || y > bbox.top + bbox.height) continue
-    ctx.strokeStyle = visible(thresholdColor(value, thresholds, { min: 0, max: 100 }), colors.theme, 3) || colors.bad
-    ctx.beginPath()
-    ctx.moveTo(bbox.left, y)
-    ctx.lineTo(bbox.left + bbox.width, y)
-    ctx.stroke()
-  }
-  ctx.restore()
 }

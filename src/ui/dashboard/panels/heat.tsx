@@ -1,4 +1,4 @@
-// Draws the distribution of values over time: the darker a cell, the more values it has.
+// Draws the distribution of values over time: the colour of a cell shows how many values it has.
 // Cells are the buckets in the result, or are counted here.
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
@@ -6,6 +6,7 @@ import { largest } from '../../extremes.ts'
 import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
 import type { Item } from '../fields.ts'
 import { joined } from '../frames.ts'
+import { heatScale } from './heat-colors.ts'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
@@ -61,6 +62,11 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
   const latest = useRef(zoom)
   latest.current = zoom
   const { times, rows } = useMemo(() => heatOf({ panel, answer }), [answer])
+  const { heatColors = {}, legend } = panel.options
+  const scale = heatScale(heatColors, colors)
+  const least = heatColors.min ?? 0
+  const most = heatColors.max ?? Math.max(least, largest(rows.map(({ counts }) => largest(counts))))
+  const shareOf = (count: number): number => Math.max(0, Math.min(1, (count - least) / (most - least || 1)))
   useEffect(() => {
     const box = place.current
     if (box === null) return
@@ -70,12 +76,10 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
       ticks: { stroke: colors.rule, width: 1 },
       font: '11px system-ui, sans-serif',
     }
-    let most = 0
-    for (const { counts } of rows) for (const count of counts) most = Math.max(most, count)
     const halfStep = ((times[1] ?? 60) - (times[0] ?? 0)) / 2
     const cells = times.flatMap((time, i) =>
       rows.flatMap(({ counts }, low) =>
-        counts[i]! > 0 ? [{ from: time - halfStep, to: time + halfStep, low, high: low + 1, share: counts[i]! / most }] : [],
+        counts[i]! > 0 ? [{ from: time - halfStep, to: time + halfStep, low, high: low + 1, share: shareOf(counts[i]!) }] : [],
       ),
     )
     const every = Math.max(1, Math.ceil(rows.length / Math.max(2, box.clientHeight / 24)))
@@ -112,7 +116,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
         ],
         series: [{}, { paths: () => null, points: { show: false } }],
         hooks: {
-          draw: [(self) => drawCells(self, colors.main, cells)],
+          draw: [(self) => drawCells(self, scale, cells)],
           setSelect: zoomBy((startMs, endMs) => latest.current(startMs, endMs)),
         },
       },
@@ -121,12 +125,21 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
     )
     return fitted(plot, box, () => Math.max(60, box.clientHeight))
   }, [times, rows, shown.startMs, shown.endMs, colors])
+  const stops = Array.from({ length: 17 }, (_, i) => scale(i / 16))
   return (
-    <div
-      ref={place}
-      class="plot"
-      role="img"
-      aria-label={`Heat map with ${rows.length} rows${panel.title === '' ? '' : `: ${panel.title}`}`}
-    />
+    <div class="with-legend">
+      <div
+        ref={place}
+        class="plot"
+        role="img"
+        aria-label={`Heat map with ${rows.length} rows${panel.title === '' ? '' : `: ${panel.title}`}`}
+      />
+      {legend?.isShown !== false && (
+        <p class="heat-legend">
+          {withUnit(least, 'short')} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} />{' '}
+          {withUnit(most, 'short')}
+        </p>
+      )}
+    </div>
   )
 }

@@ -1,6 +1,7 @@
 // The legend of a graph, with the figures that the file asks for. A click on a name shows only this line.
 import { useState } from 'preact/hooks'
 import type { PanelOptions } from '../../../../protocols/http/dashboards.ts'
+import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import type { Line } from './lines.ts'
 import { reduced } from '../reduce.ts'
 import { withUnit } from '../units.ts'
@@ -14,44 +15,70 @@ type LegendProps = Readonly<{
   options: PanelOptions['legend']
   only: number | null
   choose: (index: number) => void
+  linking: Linking
+  /** Of the panel. */
+  widthPx: number
 }>
 
-export function Legend({ lines, options, only, choose }: LegendProps) {
+const figuresMax = 12
+/** The approximate width of a table with short names. */
+const tablePx = (calcs: readonly string[]): number => 80 + 64 * calcs.length
+
+/** Whether the legend is on the right of the graph. If its figures would take most of the panel there, it goes below. */
+export function isBeside(options: PanelOptions['legend'], widthPx: number): boolean {
+  return options?.placement === 'right' && tablePx(options.calcs) <= 0.55 * widthPx
+}
+
+export function Legend({ lines, options, only, choose, linking, widthPx }: LegendProps) {
   const [entries, setEntries] = useState(entriesStep)
-  const { isShown = true, calcs = [], mode = 'list' } = options ?? {}
+  const { isShown = true, calcs = [], mode = 'list', placement = 'bottom' } = options ?? {}
   if (!isShown) return null
   const all = lines.map((line, index) => ({ line, index })).filter(({ line }) => line.item.display.isOutOfLegend !== true)
-  const figures = calcs.slice(0, 4)
+  const figures = calcs.slice(0, figuresMax)
+  const isTable = figures.length > 0 && (mode === 'table' || placement === 'right') && tablePx(figures) <= widthPx
   return (
     <div
-      class={`legend ${mode === 'table' && figures.length > 0 ? 'figures' : ''}`}
+      class={`legend ${isTable ? 'as-table' : ''}`}
       style={{ '--figures': String(figures.length) }}
       tabIndex={0}
       role="group"
       aria-label="Lines"
     >
-      {figures.length > 0 && (
-        <p class="quiet small">
+      {isTable && (
+        <p class="entry quiet">
+          <span />
           {figures.map((calc) => (
-            <span key={calc}>{names[calc] ?? calc}</span>
+            <b key={calc}>{names[calc] ?? calc}</b>
           ))}
         </p>
       )}
-      {all.slice(0, entries).map(({ line, index }) => (
-        <Button
-          key={index}
-          class="series"
-          aria-pressed={only === index}
-          title={line.item.name.slice(0, 1000)}
-          onClick={() => choose(index)}
-        >
-          <i style={{ background: line.color }} class={line.item.display.isDashed === true ? 'dashed' : ''} />
-          <span class="text">{line.item.name.slice(0, 300)}</span>
+      {all.slice(0, entries).map(({ line: { item, color }, index }) => (
+        <p key={index} class="entry">
+          <span>
+            <Button class="series" aria-pressed={only === index} title={item.name.slice(0, 1000)} onClick={() => choose(index)}>
+              <i style={{ background: color }} class={item.display.isDashed === true ? 'dashed' : ''} />
+              <span class="text">{item.name.slice(0, 300)}</span>
+            </Button>
+            {item.display.links !== undefined && (
+              <Linked
+                choice={choiceOf(item, reduced(item.field.values, 'lastNotNull'))}
+                linking={linking}
+                label={`Links of ${item.name.slice(0, 200)}`}
+              >
+                ↗
+              </Linked>
+            )}
+          </span>
           {figures.map((calc) => {
-            const value = reduced(line.item.field.values, calc)
-            return <b key={calc}>{typeof value === 'number' ? withUnit(value, line.item.display.unit, line.item.display.decimals) : '–'}</b>
+            const value = reduced(item.field.values, calc)
+            return (
+              <b key={calc}>
+                {!isTable && <span class="quiet">{names[calc] ?? calc} </span>}
+                {typeof value === 'number' ? withUnit(value, item.display.unit, item.display.decimals) : '–'}
+              </b>
+            )
           })}
-        </Button>
+        </p>
       ))}
       {all.length > entries && (
         <Button class="series" onClick={() => setEntries(entries + 5 * entriesStep)}>

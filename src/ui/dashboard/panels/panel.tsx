@@ -1,8 +1,8 @@
 // A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
 import { useRef, useState } from 'preact/hooks'
-import { useAway } from '../../parts/away.ts'
-import { clockText, queryLink } from '../../text.ts'
-import { followed } from '../links.ts'
+import { clockText } from '../../text.ts'
+import { ChosenLinks, type LinkChoice } from './data-links.tsx'
+import { Menu } from './menu.tsx'
 import { asksNothing, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
 import type { PanelProps } from './props.ts'
 import { useInView } from '../in-view.ts'
@@ -11,7 +11,6 @@ import { timeOfPanel, titleOf, type Shown } from '../queries.ts'
 import type { Placed } from '../arrange.ts'
 import { useMarksOfPanel, type AnnotationMarks } from '../annotations.ts'
 import { marksFor, type PageMarks } from '../page-marks.ts'
-import { inputTime } from '../../parts/time-range.tsx'
 import { readable, type Scope } from '../variables/variables.ts'
 import { Button } from '../../parts/elements.tsx'
 
@@ -26,21 +25,29 @@ type Props = Readonly<{
   marks: PageMarks
   annotations: readonly AnnotationMarks[]
   time: string
-  /** Shows only this panel, or all panels again. */
-  view: (key: string) => void
+  /** Shows only this panel, or all panels again. Null if the page has no other panels. */
+  view: ((key: string) => void) | null
+  /** Returns a URL that shows a panel alone. */
+  link: (key: string) => string
+  /** Whether the server cannot be reached. */
+  isOffline: boolean
   isAlone: boolean
 }>
 
 const nothing: PanelAnswer = { asks: [], frames: [], items: [], problems: [], isCut: false }
 
-export function Panel({ placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, isAlone }: Props) {
+export function Panel(props: Props) {
+  const { placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, link, isOffline, isAlone } = props
   const { panel, place, key } = placed
   const scope = { ...page, ...placed.scope }
   const { place: element, isInView } = useInView()
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
   const widthPx = Math.max(100, Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24)
-  const { answer, isLoading } = usePanelAnswer({ panel, shown, widthPx, scrapeMs, scope }, isInView)
+  const { answer, isLoading, isStale: hasFailed, answeredMs } = usePanelAnswer({ panel, shown, widthPx, scrapeMs, scope }, isInView)
+  const isStale = (hasFailed || isOffline) && answeredMs > 0 && panel.queries.length > 0
+  const [chosenLinks, choose] = useState<LinkChoice | null>(null)
+  const linking = { scope, time, choose }
   const Body = useBody(panel.kind, wasSeen.current)
   const own = timeOfPanel(panel, shown, scope)
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
@@ -52,7 +59,7 @@ export function Panel({ placed, shown, scope: page, scrapeMs, pageWidthPx, zoom,
   return (
     <section
       ref={element}
-      class={`tile ${isInView ? '' : 'away'} ${panel.isTransparent ? 'bare' : ''} ${isAlone ? 'alone' : ''} kind-${panel.kind}`}
+      class={`tile ${isInView ? '' : 'away'} ${panel.isTransparent ? 'bare' : ''} ${isAlone ? 'alone' : ''} ${isStale ? 'stale' : ''} kind-${panel.kind}`}
       style={style}
       aria-label={title || undefined}
       aria-busy={isLoading}
@@ -64,17 +71,19 @@ export function Panel({ placed, shown, scope: page, scrapeMs, pageWidthPx, zoom,
           <span class="quiet small">since {clockText(own.startMs)}</span>
         )}
         {happened.count > 0 && <span class="quiet small">{happened.count} restarts, versions and alerts</span>}
+        {isStale && <span class="state warning small">data of {clockText(answeredMs)}</span>}
         <Menu
           title={title}
           answer={found}
-          panel={placed}
-          scope={scope}
+          panel={panel}
+          linking={linking}
           shown={own}
-          time={time}
-          view={() => view(isAlone ? '' : key)}
+          link={() => link(key)}
+          view={view === null ? null : () => view(isAlone ? '' : key)}
           isAlone={isAlone}
         />
       </header>
+      {chosenLinks !== null && <ChosenLinks choice={chosenLinks} linking={linking} close={() => choose(null)} />}
       {panel.missing !== '' && <p class={panel.kind === 'none' ? 'nothing' : 'remark'}>{panel.missing}</p>}
       {found?.problems.map((text) => (
         <p key={text} class="problem" role="alert">
@@ -98,7 +107,17 @@ export function Panel({ placed, shown, scope: page, scrapeMs, pageWidthPx, zoom,
           <b>No numbers.</b> All values are NaN, for example because there were no observations in this time.
         </p>
       ) : (
-        <Body panel={panel} answer={found} shown={own} scope={scope} zoom={zoom} marks={allMarks} time={time} />
+        <Body
+          panel={panel}
+          answer={found}
+          shown={own}
+          scope={scope}
+          zoom={zoom}
+          marks={allMarks}
+          time={time}
+          linking={linking}
+          widthPx={widthPx}
+        />
       )}
     </section>
   )
@@ -123,53 +142,4 @@ function Hint({ text }: { text: string }) {
       {isOpen && <span role="note">{text.slice(0, 2000)}</span>}
     </span>
   )
-}
-
-type MenuProps = Readonly<{
-  title: string
-  answer: PanelAnswer | null
-  panel: Placed
-  scope: Scope
-  shown: Shown
-  time: string
-  view: () => void
-  isAlone: boolean
-}>
-
-function Menu({ title, answer, panel: { panel }, scope, shown, time, view, isAlone }: MenuProps) {
-  const [isOpen, setOpen] = useState(false)
-  const place = useAway<HTMLSpanElement>(isOpen, () => setOpen(false))
-  const exprs = [...new Set((answer?.asks ?? []).map(({ expr }) => expr.trim()))]
-  return (
-    <span ref={place} class="menu">
-      <Button class="plain" aria-expanded={isOpen} aria-label={`Menu of ${title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
-        ⋮
-      </Button>
-      {isOpen && (
-        <span class="choices">
-          {exprs.length > 0 && (
-            <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
-          )}
-          <Button onClick={() => (setOpen(false), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>
-          {panel.links.map((link, i) => {
-            const found = followed(link, scope, time)
-            return found === null ? null : (
-              <a key={i} href={found.href} {...(found.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })}>
-                {readable(found.title, scope)}
-              </a>
-            )
-          })}
-        </span>
-      )}
-    </span>
-  )
-}
-
-/** The time range of the panel, in the form that /query has in its address. */
-function whenText({ startMs, endMs, isRelative }: Shown): string {
-  const range = `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`
-  return new URLSearchParams([
-    ['g0.range_input', range],
-    ...(isRelative ? [] : [['g0.end_input', inputTime(endMs)] as [string, string]]),
-  ]).toString()
 }

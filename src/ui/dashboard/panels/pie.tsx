@@ -1,17 +1,18 @@
 // Draws the shares of a whole, with a list of values and percentages.
 import { visible } from '../colors.ts'
 import { shownValue, singlesOf } from '../fields.ts'
+import { choiceOf, Linked } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 
-export default function PiePanel({ panel, answer }: PanelProps) {
+export default function PiePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { singles, count } = singlesOf(panel, answer.frames)
   const slices = singles.flatMap(({ name, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
     const display = { colorMode: 'palette-classic', ...item.display }
     const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 3)
-    return [{ name, value, text, color: visible(color, colors.theme, 3) || colors.main }]
+    return [{ name, value, item, text, color: visible(color, colors.theme, 3) || colors.main }]
   })
   const total = slices.reduce((sum, { value }) => sum + value, 0)
   let from = 0
@@ -25,9 +26,14 @@ export default function PiePanel({ panel, answer }: PanelProps) {
         })}
       </svg>
       <ul tabIndex={0} aria-label="Shares">
-        {slices.map(({ name, value, text, color }, i) => (
+        {slices.map(({ name, value, item, text, color }, i) => (
           <li key={i}>
-            <i style={{ background: color }} /> <span class="text">{name.slice(0, 200)}</span> <b>{text}</b>{' '}
+            <i style={{ background: color }} /> <span class="text">{name.slice(0, 200)}</span>{' '}
+            <b>
+              <Linked choice={choiceOf(item, value, { name })} linking={linking}>
+                {text}
+              </Linked>
+            </b>{' '}
             <span class="quiet">{Math.round((value / total) * 1000) / 10} %</span>
           </li>
         ))}

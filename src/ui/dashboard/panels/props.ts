@@ -2,6 +2,7 @@
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import type { Mark } from '../marks.ts'
 import type { PanelAnswer } from './data.ts'
+import type { Linking } from './data-links.tsx'
 import type { Shown } from '../queries.ts'
 import type { Scope } from '../variables/variables.ts'
 
@@ -14,4 +15,6 @@ export type PanelProps = Readonly<{
   marks: readonly Mark[]
   /** `from=…&to=…`, for links. */
   time: string
+  linking: Linking
+  widthPx: number
 }>

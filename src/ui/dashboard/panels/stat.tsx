@@ -1,24 +1,27 @@
-// Shows one large number for each series, with a small graph behind it.
+// Shows one large number for each series, with a small graph below it.
 import { rangeOf, shownValue, singlesOf, type Single } from '../fields.ts'
 import { inkOn } from '../colors.ts'
+import { choiceOf, Linked } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 
-export default function StatPanel({ panel, answer }: PanelProps) {
+export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { singles, count } = singlesOf(panel, answer.frames)
   const { orientation = 'auto' } = panel.options
   return (
     <div class={`stats ${orientation}`}>
       {singles.map((single, i) => (
-        <Stat key={i} single={single} panel={panel} isAlone={singles.length === 1} colors={colors} />
+        <Stat key={i} single={single} panel={panel} linking={linking} isAlone={singles.length === 1} colors={colors} />
       ))}
       {count > singles.length && <p class="quiet small">{count - singles.length} more</p>}
     </div>
   )
 }
 
-function Stat({ single, panel, isAlone, colors }: { single: Single; panel: PanelProps['panel']; isAlone: boolean; colors: PageColors }) {
+type StatProps = Pick<PanelProps, 'panel' | 'linking'> & Readonly<{ single: Single; isAlone: boolean; colors: PageColors }>
+
+function Stat({ single, panel, linking, isAlone, colors }: StatProps) {
   const { name, value, item } = single
   const { colorMode = 'value', graphMode = 'area', textMode = 'auto' } = panel.options
   const isFilled = colorMode.startsWith('background')
@@ -40,7 +43,11 @@ function Stat({ single, panel, isAlone, colors }: { single: Single; panel: Panel
   return (
     <div class="stat" style={style}>
       {showsName && textMode !== 'name' && <span class="name-of">{name.slice(0, 200)}</span>}
-      <b>{large.slice(0, 300)}</b>
+      <b>
+        <Linked choice={choiceOf(item, value)} linking={linking}>
+          {large.slice(0, 300) || (item.display.links === undefined ? '' : '↗')}
+        </Linked>
+      </b>
       {graphMode === 'area' && !isFilled && item.field.values.length > 2 && (
         <Course values={item.field.values} color={color || colors.main} />
       )}

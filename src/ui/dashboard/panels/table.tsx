@@ -1,16 +1,18 @@
 // Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest value.
 import { useMemo, useState } from 'preact/hooks'
 import { inkOn } from '../colors.ts'
-import { itemsOf, rangeOf, shownValue, type Item } from '../fields.ts'
+import { itemsOf, rangeOf, shownValue, type Item, type Range, type ShownValue } from '../fields.ts'
 import type { Frame } from '../frames.ts'
-import { followed, type Row } from '../links.ts'
+import { choiceOf, Linked, type LinkChoice, type Linking } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { reduced, type Cell } from '../reduce.ts'
 import { orderOf, transformations } from '../transformations/tables.ts'
 import { usePageColors } from '../theme-colors.ts'
-import { Button, Choice } from '../../parts/elements.tsx'
+import { Button, Choice, matches } from '../../parts/elements.tsx'
 
 const rowsStep = 100
+/** Cells up to this length stay on one line. */
+const unbrokenMax = 60
 
 function asTables(frames: readonly Frame[]): readonly Frame[] {
   const isSeries = ({ fields }: Frame): boolean =>
@@ -27,7 +29,7 @@ function asTables(frames: readonly Frame[]): readonly Frame[] {
   return transformations['labelsToFields']!(newest, {})
 }
 
-export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
+export default function TablePanel({ panel, answer, linking }: PanelProps) {
   const tables = useMemo(() => asTables(answer.frames), [answer])
   const [chosen, choose] = useState(0)
   const table = tables[Math.min(chosen, tables.length - 1)]
@@ -38,12 +40,14 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
   const { sortBy, footer, hidesHeader = false } = panel.options
   const [sort, setSort] = useState(sortBy ?? { name: '', isDescending: false })
   const [rows, setRows] = useState(rowsStep)
+  /** Texts that cells must contain, by the names of their columns. */
+  const [filters, setFilters] = useState<ReadonlyMap<string, string>>(new Map())
   const colors = usePageColors()
   const by = sort.name.startsWith('#')
     ? items[Number(sort.name.slice(1))]
     : items.find(({ name, field }) => name === sort.name || field.name === sort.name)
   const count = items[0]?.field.values.length ?? 0
-  const order = useMemo(
+  const sorted = useMemo(
     () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),
     [by, sort, count],
   )
@@ -58,11 +62,16 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
       4.5,
       item.field.kind,
     )
-  const rowOf = (at: number, item: Item): Row => ({
-    value: String(item.field.values[at] ?? ''),
-    cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
-    labels: item.field.labels,
-  })
+  const order = useMemo(() => {
+    const filtered = items.filter(({ name }) => (filters.get(name) ?? '') !== '')
+    return sorted.filter((at) =>
+      filtered.every((item) => matches(filters.get(item.name)!, cellOf(item, item.field.values[at] ?? null).text)),
+    )
+  }, [sorted, filters, items])
+  const linksOf = (at: number, item: Item): LinkChoice =>
+    choiceOf(item, item.field.values[at], {
+      cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
+    })
   return (
     <>
       {tables.length > 1 && <TableChoice tables={tables} chosen={chosen} choose={choose} />}
@@ -86,6 +95,13 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
                       {item.name.slice(0, 200)}
                       {by === item && (sort.isDescending ? ' ▾' : ' ▴')}
                     </Button>
+                    {item.display.isFilterable === true && (
+                      <ColumnFilter
+                        name={item.name}
+                        text={filters.get(item.name) ?? ''}
+                        set={(text) => setFilters(new Map(filters).set(item.name, text))}
+                      />
+                    )}
                   </th>
                 ))}
               </tr>
@@ -96,36 +112,17 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
               <tr key={at}>
                 {items.map((item, i) => {
                   const value = item.field.values[at] ?? null
-                  const { text, color } = cellOf(item, value)
-                  const { cell = 'auto', links = [] } = item.display
-                  const isFilled = cell.startsWith('color-background') && color !== ''
-                  const link = links[0] === undefined ? null : followed(links[0], scope, time, rowOf(at, item))
-                  const style = isFilled
-                    ? { background: color, color: inkOn(color) }
-                    : cell === 'color-text' && color !== ''
-                      ? { color }
-                      : {}
+                  const links = item.display.links === undefined ? null : linksOf(at, item)
                   return (
-                    <td key={i} class={classOf(item)} style={style}>
-                      {cell.includes('gauge') && typeof value === 'number' && (
-                        <Gauge
-                          share={(value - ranges.get(item)!.min) / (ranges.get(item)!.max - ranges.get(item)!.min || 1)}
-                          color={color}
-                        />
-                      )}
-                      {link === null ? (
-                        text.slice(0, 500)
-                      ) : (
-                        <a
-                          href={link.href}
-                          title={link.title}
-                          {...(link.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })}
-                          {...(isFilled && { style: { color: 'inherit' } })}
-                        >
-                          {text.slice(0, 500)}
-                        </a>
-                      )}
-                    </td>
+                    <TableCell
+                      key={i}
+                      item={item}
+                      value={value}
+                      {...cellOf(item, value)}
+                      range={ranges.get(item)!}
+                      links={links}
+                      linking={linking}
+                    />
                   )
                 })}
               </tr>
@@ -137,7 +134,13 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
                 {items.map((item, i) => (
                   <td key={i} class={classOf(item)}>
                     {item.field.kind === 'number' && (footer.fields.length === 0 || footer.fields.includes(item.name))
-                      ? cellOf(item, reduced(item.field.values, footer.reducer)).text
+                      ? cellOf(
+                          item,
+                          reduced(
+                            order.toSorted((a, b) => a - b).map((at) => item.field.values[at] ?? null),
+                            footer.reducer,
+                          ),
+                        ).text
                       : ''}
                   </td>
                 ))}
@@ -145,11 +148,41 @@ export default function TablePanel({ panel, answer, scope, time }: PanelProps) {
             </tfoot>
           )}
         </table>
-        {count > rows && <Button onClick={() => setRows(rows + 5 * rowsStep)}>{count - rows} more</Button>}
+        {order.length > rows && <Button onClick={() => setRows(rows + 5 * rowsStep)}>{order.length - rows} more</Button>}
       </div>
     </>
   )
 }
+
+type CellProps = ShownValue & Readonly<{ item: Item; value: Cell; range: Range; links: LinkChoice | null; linking: Linking }>
+
+function TableCell({ item, value, text, color, range: { min, max }, links, linking }: CellProps) {
+  const { cell = 'auto' } = item.display
+  const isFilled = cell.startsWith('color-background') && color !== ''
+  const style = isFilled ? { background: color, color: inkOn(color) } : cell === 'color-text' && color !== '' ? { color } : {}
+  return (
+    <td class={`${classOf(item)} ${text.length > unbrokenMax ? 'wraps' : ''}`} style={style}>
+      {cell.includes('gauge') && typeof value === 'number' && <Gauge share={(value - min) / (max - min || 1)} color={color} />}
+      {links === null || text === '' ? (
+        text.slice(0, 500)
+      ) : (
+        <Linked choice={links} linking={linking}>
+          {text.slice(0, 500)}
+        </Linked>
+      )}
+    </td>
+  )
+}
+
+const ColumnFilter = ({ name, text, set }: { name: string; text: string; set: (text: string) => void }) => (
+  <input
+    type="search"
+    placeholder="Filter"
+    aria-label={`Filter ${name.slice(0, 200)}`}
+    value={text}
+    onInput={(event) => set(event.currentTarget.value)}
+  />
+)
 
 function TableChoice({ tables, chosen, choose }: { tables: readonly Frame[]; chosen: number; choose: (index: number) => void }) {
   return (

@@ -16,6 +16,7 @@ import { readResolution, stepOf } from '../../resolution.ts'
 import { isOn } from '../../settings.ts'
 import { countText, durationText, readDuration } from '../../text.ts'
 import { useQueries, type Asked } from './query-answers.ts'
+import type { DashboardVariables } from './query-variables.tsx'
 import { Results } from './query-results.tsx'
 
 /** Lists are repeated parameters; null removes a parameter. */
@@ -134,6 +135,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       </div>
       {isSaving && <Saved exprs={typed} open={(wanted) => set({ expr: wanted, tab })} close={() => setSaving(false)} />}
       <Problem text={remark} />
+      {queries.problems.length > 0 && <Variables {...asked} set={(expr) => set({ expr, tab })} />}
       {queries.problems.map((text) => (
         <Problem key={text} text={text.replace(/^invalid parameter "query": /, '')} />
       ))}
@@ -306,6 +308,12 @@ function CopyLink() {
 function Saved(props: ComponentProps<typeof SavedQueries>) {
   const Dialog = useLater(true, async () => (await import('../../parts/saved-queries.tsx')).SavedQueries)
   return Dialog === null ? null : <Dialog {...props} />
+}
+
+function Variables(props: ComponentProps<typeof DashboardVariables>) {
+  const hasDollar = props.exprs.some((expr) => expr.includes('$'))
+  const Notice = useLater(hasDollar, async () => (await import('./query-variables.tsx')).DashboardVariables)
+  return Notice === null ? null : <Notice {...props} />
 }
 
 function Explained(props: { exprs: readonly string[]; timeMs: number | null }) {

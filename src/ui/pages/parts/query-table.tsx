@@ -1,5 +1,6 @@
 // Displays results as a table that can be filtered, sorted and downloaded.
 import { useMemo, useState } from 'preact/hooks'
+import { csvText, download } from '../../download.ts'
 import { Button, CommonLabels, Filter, matches } from '../../parts/elements.tsx'
 import { fewRows, LongTable } from '../../parts/long-table.tsx'
 import { commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
@@ -33,8 +34,8 @@ export function ResultTable({ series }: { series: readonly WireSeries[] }) {
           </span>
         )}
         <span class="push">
-          <Button onClick={() => save(csvOf(rows), 'text/csv', 'query.csv')}>CSV</Button>{' '}
-          <Button onClick={() => save(JSON.stringify(rows, null, 1), 'application/json', 'query.json')}>JSON</Button>
+          <Button onClick={() => download(csvOf(rows), 'text/csv', 'query.csv')}>CSV</Button>{' '}
+          <Button onClick={() => download(JSON.stringify(rows, null, 1), 'application/json', 'query.json')}>JSON</Button>
         </span>
       </div>
       <CommonLabels labels={common} />
@@ -83,18 +84,8 @@ function valueText({ value, values, histogram }: WireSeries): string {
   return (values ?? []).map(([time, text]) => `${text} @${time}`).join('  ')
 }
 
-function save(text: string, type: string, name: string): void {
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob([text], { type }))
-  link.download = name
-  link.click()
-  setTimeout(() => URL.revokeObjectURL(link.href), 1000)
-}
-
-/** CSV with a column for each label. Texts that a spreadsheet would interpret as a formula get an apostrophe. */
+/** CSV with a column for each label. */
 function csvOf(rows: readonly WireSeries[]): string {
   const labels = [...new Set(rows.flatMap(({ metric }) => Object.keys(metric)))].sort()
-  const cell = (text: string): string =>
-    `"${(/^[=+@\t\r-]/.test(text) && Number.isNaN(Number(text)) ? `'${text}` : text).replaceAll('"', '""')}"`
-  return [[...labels, 'value'], ...rows.map((one) => [...labels.map((name) => one.metric[name] ?? ''), valueText(one)])].map((cells) => cells.map(cell).join(',')).join('\r\n') + '\r\n' // prettier-ignore
+  return csvText([[...labels, 'value'], ...rows.map((one) => [...labels.map((name) => one.metric[name] ?? ''), valueText(one)])])
 }

@@ -1,5 +1,5 @@
 // Times and steps of a dashboard.
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { stepsOf } from '../../../../src/ui/dashboard/steps.ts'
 import { durationMs, durationOf, timeOf } from '../../../../src/ui/dashboard/times.ts'
 import { timeOfPanel } from '../../../../src/ui/dashboard/queries.ts'
@@ -20,6 +20,20 @@ it.each([
 ])('%s (as an end: %s) is %s', (text, isEnd, expected) => {
   const ms = timeOf(text, now, isEnd)
   expect(ms === null ? null : new Date(ms).toISOString()).toBe(expected)
+})
+
+it.each([
+  ['Asia/Tokyo', 'now/d', false, '2026-12-23T15:00:00.000Z'],
+  ['utc', 'now/d', true, '2026-12-24T23:59:59.999Z'],
+  ['Asia/Kolkata', 'now/h', false, '2026-12-24T08:30:00.000Z'],
+  // this day has 25 hours
+  ['Europe/Berlin', 'now-60d/d', false, '2026-10-24T22:00:00.000Z'],
+  ['Europe/Berlin', 'now-60d/d', true, '2026-10-25T22:59:59.999Z'],
+  ['America/New_York', 'now/y', true, '2027-01-01T04:59:59.999Z'],
+])('with timezone=%s in the URL, %s (as an end: %s) is %s', (zone, text, isEnd, expected) => {
+  vi.stubGlobal('location', { search: `?timezone=${zone}` })
+  onTestFinished(() => void vi.unstubAllGlobals())
+  expect(new Date(timeOf(text, now, isEnd)).toISOString()).toBe(expected)
 })
 
 it.each([

@@ -1,0 +1,27 @@
+// The data of a panel as CSV, after its transformations. Numbers are not formatted, and times are in UTC.
+import { csvText } from '../download.ts'
+import type { Item } from './fields.ts'
+import { joined, type Field } from './frames.ts'
+import type { Cell } from './reduce.ts'
+
+const cellText = (value: Cell | undefined, kind: Field['kind']): string =>
+  kind === 'time' && typeof value === 'number' ? (new Date(value).toJSON() ?? '') : String(value ?? '')
+
+/** Time series share one column of times. Tables follow each other, separated by an empty line. */
+export function csvOf(items: readonly Item[]): string {
+  const shown = items.filter(({ display }) => display.isHidden !== true)
+  const tables = Map.groupBy(shown, ({ frame }) => frame)
+  const frames = [...tables.keys()]
+  const isSeries = frames.every(({ fields }) => fields[0]?.kind === 'time' && fields.slice(1).every(({ kind }) => kind === 'number'))
+  if (isSeries && frames.length > 1) {
+    const names = new Map(shown.map(({ field, name }) => [field, name]))
+    const { times, columns, fields } = joined(frames)
+    const series = fields.flatMap(({ field }, i) => (names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : []))
+    const rows = times.map((ms, at) => [cellText(ms, 'time'), ...series.map(({ values }) => cellText(values[at], 'number'))])
+    return csvText([['Time', ...series.map(({ name }) => name)], ...rows])
+  }
+  return Array.from(tables.values(), (columns) => {
+    const rows = columns[0]!.field.values.map((_, at) => columns.map(({ field }) => cellText(field.values[at], field.kind)))
+    return csvText([columns.map(({ name }) => name), ...rows])
+  }).join('\r\n')
+}

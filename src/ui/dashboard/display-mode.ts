@@ -1,0 +1,35 @@
+// Grafana's parameters for wall displays and embedded panels: `kiosk`, `theme`, and those of /d-solo.
+import { useEffect } from 'preact/hooks'
+import { applyTheme } from '../theme.ts'
+
+/** `kiosk` hides the application's header and the dashboard's controls, `tv` only the header, and `solo` everything but one panel. */
+export type DisplayMode = '' | 'tv' | 'kiosk' | 'solo'
+
+function modeOf(parameters: URLSearchParams): DisplayMode {
+  if (parameters.has('solo')) return 'solo'
+  const kiosk = parameters.get('kiosk')
+  if (kiosk === null || ['false', '0', 'off'].includes(kiosk)) return ''
+  return kiosk === 'tv' ? 'tv' : 'kiosk'
+}
+
+/** @param leave is called for the key Escape in a kiosk. */
+export function useDisplayMode(parameters: URLSearchParams, leave: () => void): DisplayMode {
+  const mode = modeOf(parameters)
+  useEffect(() => {
+    if (mode === '') return
+    const own = new AbortController()
+    document.documentElement.dataset['display'] = mode
+    if (mode !== 'solo') addEventListener('keydown', ({ key }) => key === 'Escape' && leave(), own)
+    return () => {
+      own.abort()
+      delete document.documentElement.dataset['display']
+    }
+  }, [mode])
+  const theme = parameters.get('theme')
+  useEffect(() => {
+    if (theme === null) return
+    applyTheme()
+    return () => applyTheme()
+  }, [theme])
+  return mode
+}

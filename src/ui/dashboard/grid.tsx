@@ -1,0 +1,112 @@
+// The rows and panels of a dashboard.
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
+import { Button, Problem } from '../parts/elements.tsx'
+import { useAnnotations } from './annotations.ts'
+import { arranged, type Section } from './arrange.ts'
+import { usePageMarks } from './page-marks.ts'
+import { Panel } from './panels/panel.tsx'
+import type { Shown } from './queries.ts'
+import { durationMs } from './times.ts'
+import { readable, type Scope } from './variables/variables.ts'
+
+type PanelsProps = Readonly<{
+  dashboard: DashboardData
+  scope: Scope
+  isMarked: (annotation: AnnotationData) => boolean
+  /** Whether graphs show alerts, restarts and new versions. */
+  hasMarks: boolean
+  shown: Shown
+  time: string
+  /** The maximized panel, in Grafana's format; '' for none. */
+  viewed: string
+  /** Whether the page has nothing but the maximized panel. */
+  isSolo: boolean
+  isOffline: boolean
+  link: (panel: string) => string
+  set: (values: Readonly<Record<string, string | null>>, replace?: boolean) => void
+}>
+
+export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, viewed, isSolo, isOffline, link, set }: PanelsProps) {
+  const place = useRef<HTMLDivElement>(null)
+  const [widthPx, setWidth] = useState(0)
+  useEffect(() => {
+    const box = place.current
+    if (box === null) return
+    const watch = new ResizeObserver(() =>
+      setWidth((before) => (Math.abs(before - box.clientWidth) > 40 || before === 0 ? box.clientWidth : before)),
+    )
+    setWidth(box.clientWidth)
+    watch.observe(box)
+    return () => watch.disconnect()
+  }, [])
+  const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope), [dashboard, scope])
+  const marks = usePageMarks(shown, hasMarks)
+  const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
+  const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
+  const number = viewed.replace(/^panel-/, '')
+  const all = sections.flatMap((section) => section.panels)
+  const alone = viewed === '' ? undefined : (all.find(({ key }) => key === viewed) ?? all.find(({ panel }) => String(panel.id) === number))
+  const shared = {
+    shown,
+    scope,
+    scrapeMs,
+    pageWidthPx: widthPx,
+    marks,
+    annotations,
+    time,
+    isOffline,
+    link,
+    zoom: (startMs: number, endMs: number) => set({ from: String(Math.round(startMs)), to: String(Math.round(endMs)) }),
+    view: isSolo ? null : (key: string) => set({ viewPanel: key === '' ? null : key }),
+  }
+  return (
+    <div ref={place} class="panels">
+      {annotations.map(({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Marks ${name}: ${problem}`} />)}
+      {widthPx > 0 &&
+        (alone !== undefined ? (
+          <Panel key={`alone ${alone.key}`} placed={alone} {...shared} isAlone />
+        ) : isSolo ? (
+          <Problem text={`This dashboard has no panel "${viewed}". The parameter panelId chooses one.`} />
+        ) : (
+          sections.map((section) => (
+            <Row key={section.key} section={section} scope={scope}>
+              {(isOpen) => isOpen && section.panels.map((placed) => <Panel key={placed.key} placed={placed} {...shared} isAlone={false} />)}
+            </Row>
+          ))
+        ))}
+      {isCut && <p class="notice">There are more panels than can be shown: choose fewer values above.</p>}
+    </div>
+  )
+}
+
+/** A title with panels below it. The panels of a collapsed row load no data. */
+function Row({
+  section: { row, scope: own, panels, height },
+  scope,
+  children,
+}: {
+  section: Section
+  scope: Scope
+  children: (isOpen: boolean) => preact.ComponentChildren
+}) {
+  const [isOpen, setOpen] = useState(row?.isCollapsed !== true)
+  const hasTitle = row !== null && !row.isTransparent
+  return (
+    <>
+      {hasTitle && (
+        <h2 class="row-title">
+          <Button aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {isOpen ? '▾' : '▸'} {readable(row.title, { ...scope, ...own }) || 'Row'}{' '}
+            {!isOpen && <span class="quiet">({panels.length} panels)</span>}
+          </Button>
+        </h2>
+      )}
+      {isOpen && panels.length > 0 && (
+        <div class="tiles" style={{ '--lines': String(height) }}>
+          {children(isOpen)}
+        </div>
+      )}
+    </>
+  )
+}

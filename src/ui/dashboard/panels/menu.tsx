@@ -1,0 +1,60 @@
+// The menu of a panel.
+import { useState } from 'preact/hooks'
+import type { PanelData } from '../../../../protocols/http/dashboards.ts'
+import { download } from '../../download.ts'
+import { useAway } from '../../parts/away.ts'
+import { Button } from '../../parts/elements.tsx'
+import { inputTime } from '../../parts/time-range.tsx'
+import { queryLink } from '../../text.ts'
+import { csvOf } from '../csv.ts'
+import type { Shown } from '../queries.ts'
+import { CopyLink } from '../share.tsx'
+import type { PanelAnswer } from './data.ts'
+import { LinkList, type Linking } from './data-links.tsx'
+
+type Props = Readonly<{
+  title: string
+  answer: PanelAnswer | null
+  panel: PanelData
+  linking: Linking
+  shown: Shown
+  /** Returns a URL that shows this panel alone. */
+  link: () => string
+  /** Null if the page has no other panels. */
+  view: (() => void) | null
+  isAlone: boolean
+}>
+
+export function Menu({ title, answer, panel, linking, shown, link, view, isAlone }: Props) {
+  const [isOpen, setOpen] = useState(false)
+  const place = useAway<HTMLSpanElement>(isOpen, () => setOpen(false))
+  const exprs = [...new Set((answer?.asks ?? []).map(({ expr }) => expr.trim()))]
+  const items = answer?.items ?? []
+  return (
+    <span ref={place} class="menu">
+      <Button class="plain" aria-expanded={isOpen} aria-label={`Menu of ${title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
+        ⋮
+      </Button>
+      {isOpen && (
+        <span class="choices">
+          {exprs.length > 0 && (
+            <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
+          )}
+          {view !== null && <Button onClick={() => (setOpen(false), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>}
+          <CopyLink link={link} />
+          {items.length > 0 && <Button onClick={() => download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`)}>Download CSV</Button>}
+          <LinkList links={panel.links} scope={linking.scope} time={linking.time} />
+        </span>
+      )}
+    </span>
+  )
+}
+
+/** The time range of the panel, in the form that /query has in its address. */
+function whenText({ startMs, endMs, isRelative }: Shown): string {
+  const range = `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`
+  return new URLSearchParams([
+    ['g0.range_input', range],
+    ...(isRelative ? [] : [['g0.end_input', inputTime(endMs)] as [string, string]]),
+  ]).toString()
+}

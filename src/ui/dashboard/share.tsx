@@ -1,0 +1,38 @@
+// Links that show others what this user sees.
+import { useState } from 'preact/hooks'
+import { copyText } from '../copy.ts'
+import { Button } from '../parts/elements.tsx'
+import type { Shown } from './queries.ts'
+import type { Held } from './variables/variables.ts'
+
+/**
+ * The page's URL with absolute times and the values of all variables, because `now` and the defaults may have changed when it is opened.
+ * @param panel the key of a panel to show alone.
+ */
+export function sharedLink({ startMs, endMs }: Shown, variables: readonly Held[], panel?: string): string {
+  const url = new URL(location.href)
+  const { searchParams } = url
+  searchParams.delete('edit')
+  searchParams.set('from', String(Math.round(startMs)))
+  searchParams.set('to', String(Math.round(endMs)))
+  if (panel !== undefined) searchParams.set('viewPanel', panel)
+  for (const { variable, chosen } of variables) {
+    const name = `var-${variable.name}`
+    if (variable.kind === 'source' || variable.kind === 'constant' || searchParams.has(name)) continue
+    for (const value of chosen) searchParams.append(name, value)
+  }
+  return url.href
+}
+
+export function CopyLink({ link }: Readonly<{ link: () => string }>) {
+  const [isCopied, setCopied] = useState(false)
+  const copy = async (): Promise<void> => {
+    setCopied(await copyText(link()))
+    window.setTimeout(() => setCopied(false), 2_000)
+  }
+  return (
+    <Button title="The address, with the time and the variables that are shown now" onClick={() => void copy()}>
+      {isCopied ? 'Copied' : 'Copy link'}
+    </Button>
+  )
+}

@@ -1,0 +1,159 @@
+// An open dashboard: its controls and panels. The URL contains the time range, variables and a maximized panel, with Grafana's names.
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
+import { go } from '../address.ts'
+import { nowMs } from '../clock.ts'
+import { useOutage } from '../outage.ts'
+import { Problem } from '../parts/elements.tsx'
+import { zoneNamed } from '../text.ts'
+import { MarksControl, TimeControls, VariableControl } from './controls.tsx'
+import { useDisplayMode } from './display-mode.ts'
+import { Panels } from './grid.tsx'
+import { followed } from './links.ts'
+import { loadFirstBodies } from './panels/body.tsx'
+import { linkAttributes } from './panels/data-links.tsx'
+import { narrowPx } from './panels/panel.tsx'
+import type { Shown } from './queries.ts'
+import { CopyLink, sharedLink } from './share.tsx'
+import { durationMs, timeOf } from './times.ts'
+import { dependentsOf, useVariables } from './variables/state.ts'
+import { readable, type Scope } from './variables/variables.ts'
+
+function shownTime(from: string, to: string, now: number): Shown {
+  const endMs = timeOf(to, now, true) ?? now
+  const startMs = timeOf(from, now, false) ?? endMs - 6 * 3_600_000
+  return { startMs: Math.min(startMs, endMs - 1000), endMs, isRelative: from.startsWith('now') && to.startsWith('now') }
+}
+
+type Props = Readonly<{ dashboard: DashboardData; parameters: URLSearchParams }>
+
+export function Dashboard({ dashboard, parameters }: Props) {
+  const read = (name: 'from' | 'to' | 'refresh'): string => parameters.get(name) ?? dashboard[name]
+  const [from, to, refresh] = [read('from'), read('to'), read('refresh')]
+  const [now, setNow] = useState(nowMs)
+  const shown = useMemo(() => shownTime(from, to, now), [from, to, now])
+  useEffect(() => setNow(nowMs()), [from, to])
+  useEffect(() => {
+    const every = durationMs(refresh) ?? 0
+    if (every <= 0) return
+    const timer = window.setInterval(() => document.hidden || setNow(nowMs()), Math.max(1_000, every))
+    return () => window.clearInterval(timer)
+  }, [refresh])
+  useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
+  useEffect(() => {
+    const before = document.title
+    document.title = `${dashboard.title} – ${before.split(' – ').at(-1)!}`
+    return () => void (document.title = before)
+  }, [dashboard.title])
+  const set = (values: Readonly<Record<string, string | readonly string[] | null>>, replace = false): void => {
+    const next = new URLSearchParams(location.search)
+    for (const [name, value] of Object.entries(values)) {
+      next.delete(name)
+      if (value !== null) for (const one of [value].flat()) next.append(name, one)
+    }
+    go('dashboard', next, replace)
+  }
+  const changed = useRef<ReadonlySet<string>>(new Set())
+  const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
+  const choose = (name: string, values: readonly string[]): void => {
+    changed.current = dependentsOf(name, dashboard.variables)
+    set({ [`var-${name}`]: values.length === 0 ? '' : values })
+  }
+  const time = new URLSearchParams({ from, to }).toString()
+  const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
+  // the URL takes precedence over the file
+  const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
+  const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
+  const hasMarks = parameters.get('marks') !== 'false'
+  const isNarrow = window.innerWidth < narrowPx
+  const mode = useDisplayMode(parameters, () => set({ kiosk: null }))
+  const outage = useOutage()
+  const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
+  const zone = parameters.get('timezone') ?? ''
+  return (
+    <>
+      <div class="pinned dashboard-top">
+        {mode !== 'solo' && (
+          <div class="bar dashboard-bar">
+            <span class="dashboard-title">
+              {mode === '' && <a href="dashboards">‹ All</a>}
+              <h1 title={dashboard.description || dashboard.title}>{dashboard.title}</h1>
+            </span>
+            {mode !== 'kiosk' && (
+              <TimeControls from={from} to={to} refresh={refresh} shown={shown} set={set} again={() => setNow(nowMs())} />
+            )}
+          </div>
+        )}
+        {outage !== '' && (
+          <p class="problem outage" role="alert">
+            {outage}
+          </p>
+        )}
+      </div>
+      {(mode === '' || mode === 'tv') && (
+        <details class="variables" open={!isNarrow}>
+          <summary>Variables and links</summary>
+          <div class="bar">
+            {held.map((one) => (
+              <VariableControl key={one.variable.name} held={one} choose={(values) => choose(one.variable.name, values)} />
+            ))}
+            {marked.map((one) => (
+              <MarksControl
+                key={one.name}
+                name={one.name}
+                isOn={isMarked(one)}
+                set={(isOn) => set({ [`mark-${one.name}`]: String(isOn) })}
+              />
+            ))}
+            <MarksControl name="Alerts and restarts" isOn={hasMarks} set={(isOn) => set({ marks: isOn ? null : 'false' })} />
+            <span class="links push">
+              {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
+              <CopyLink link={link} />
+            </span>
+          </div>
+        </details>
+      )}
+      {zone !== '' && zoneNamed(zone) === null && <p class="notice">There is no time zone "{zone.slice(0, 100)}", so your own is used.</p>}
+      {state?.problems.map((text) => (
+        <Problem key={text} text={text} />
+      ))}
+      {state === null ? (
+        <Problem text="" waits />
+      ) : (
+        <Panels
+          dashboard={dashboard}
+          scope={state.scope}
+          isMarked={isMarked}
+          hasMarks={hasMarks}
+          shown={shown}
+          time={time}
+          viewed={(mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''}
+          isSolo={mode === 'solo'}
+          isOffline={outage !== ''}
+          link={link}
+          set={set}
+        />
+      )}
+    </>
+  )
+}
+
+function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Scope; time: string }) {
+  return (
+    <>
+      {dashboard.links.map((link, i) => {
+        const found = link.url === '' && link.tags.length > 0 ? { title: link.title || link.tags.join(', '), href: `dashboards?${new URLSearchParams(link.tags.map((tag) => ['tag', tag])).toString()}`, isElsewhere: false } : followed(link, scope, time) // prettier-ignore
+        return found === null ? null : (
+          <a key={i} class="button" {...linkAttributes(found)}>
+            {readable(found.title, scope)}
+          </a>
+        )
+      })}
+      {dashboard.isOwn && (
+        <a class="button" href={`api/promhive/dashboard?${new URLSearchParams({ uid: dashboard.uid, file: '1' }).toString()}`} download>
+          Save for Grafana
+        </a>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,182 @@
+// Options of panels, parameters of the URL, and outages, in a real browser. SCREENSHOTS=‹directory› saves pictures.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
+import { Exporter } from '../support/exporter.ts'
+import { freePort, missingPrograms, until } from '../support/processes.ts'
+import { detailedDashboard } from '../support/sample-dashboard.ts'
+import { ServerHome } from '../support/server.ts'
+
+const missing = missingPrograms('chromium')
+
+describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${missing})`}`, { timeout: 120_000 }, () => {
+  let exporter, home, server, browser, page
+  const errors = []
+  const start = async () => (server = await home.start(`--web.dashboards=${join(home.path, 'boards')}`))
+
+  beforeAll(async () => {
+    exporter = await Exporter.text(() => 'stock 5\n')
+    const listen = `127.0.0.1:${await freePort()}`
+    const jobs = Object.entries({ shop: exporter.address, self: listen })
+    home = new ServerHome({
+      listen,
+      config: JSON.stringify({
+        global: { scrape_interval: '2s', evaluation_interval: '2s' },
+        rule_files: ['rules.yml'],
+        scrape_configs: jobs.map(([job_name, target]) => ({ job_name, static_configs: [{ targets: [target] }] })),
+      }),
+      files: {
+        'rules.yml': 'groups: [{ name: g, rules: [{ alert: LowStock, expr: stock < 9, labels: { severity: warning } }] }]',
+        'boards/details.json': JSON.stringify(detailedDashboard),
+      },
+      flags: ['--storage.workers=1'],
+    })
+    await start()
+    browser = await startBrowser()
+    page = await browser.newPage({ viewport: { width: 1280, height: 900 }, permissions: ['clipboard-read', 'clipboard-write'] })
+    page.setDefaultTimeout(30_000)
+    page.on('pageerror', (error) => errors.push(String(error)))
+    await until('both targets', async () => (await server.value('sum(up)')) === 2, 60_000)
+  }, 120_000)
+  afterAll(async () => {
+    await browser?.close()
+    await server?.stop('SIGKILL')
+    await exporter?.stop()
+    home?.remove()
+  })
+  beforeEach(() => page.setViewportSize({ width: 1280, height: 900 }))
+  afterEach(() => expect(errors.splice(0)).toEqual([]))
+
+  const tile = (title) => page.getByRole('region', { name: title, exact: true })
+  const open = async (path = 'd/details') => {
+    await page.goto(`${server.url}/${path}`)
+    await panelsSettled(page)
+  }
+  const isInView = async (element) => {
+    const { y } = await element.boundingBox()
+    return y >= 0 && y < 200
+  }
+
+  it('follows data links, filters tables, and searches a long variable', async () => {
+    await open()
+    expect(await tile('Orders of pod-0').getByRole('link').getAttribute('href')).toBe('dashboard?uid=shop&var-service=orders')
+    // The panel's unit is not for its times
+    expect(await tile('Services').locator('td').first().textContent()).toMatch(/^\d{4}-/)
+    await tile('Services').getByLabel('Filter service').fill('car')
+    await expect.poll(() => tile('Services').locator('tbody tr').count()).toBe(1)
+    await tile('Services').getByRole('button', { name: 'cart' }).click()
+    expect(await page.getByRole('link', { name: 'Search', exact: true }).getAttribute('href')).toBe('https://example.org/?q=cart')
+    await page.keyboard.press('Escape')
+    const { x, y, width, height } = await tile('Load').locator('.u-over').boundingBox()
+    for (let part = 0.95; part > 0 && !(await page.getByRole('group', { name: 'Links' }).isVisible()); part -= 0.1)
+      await page.mouse.click(x + width / 2, y + height * part)
+    expect(await page.getByRole('link', { name: /^Shop of (cart|search|checkout)/ }).getAttribute('href')).toMatch(/var-service=\w+$/)
+    await page.getByRole('button', { name: 'pod: pod-0' }).click()
+    await page.getByLabel('Find or type a value of pod').fill('3999')
+    await page.keyboard.press('Enter')
+    await tile('Orders of pod-3999').waitFor()
+    expect(await page.getByRole('group', { name: 'pod' }).count()).toBe(0)
+  })
+
+  it('copies a link with absolute times, and downloads CSV', async () => {
+    await open()
+    await page.getByRole('button', { name: 'Copy link' }).click()
+    expect(await page.evaluate('navigator.clipboard.readText()')).toMatch(/uid=details&from=\d{13}&to=\d{13}&var-pod=pod-0$/)
+    await page.getByRole('button', { name: 'Menu of Load' }).click()
+    const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download CSV' }).click()])
+    expect(readFileSync(await file.path(), 'utf8')).toMatch(/^"Time","cart","checkout","search"\r\n"\d{4}-.*Z","[-\d.]+",/)
+  })
+
+  it.each([320, 1280, 2560])('cuts off nothing at %i px', async (width) => {
+    await page.setViewportSize({ width, height: width === 320 ? 1800 : 1000 })
+    await open()
+    await tile('Narrow').locator('.legend').waitFor()
+    await screenshot(page, `details-${width}`)
+    const measured = await page.evaluate(`(() => {
+      const all = (selector) => [...document.querySelectorAll(selector)]
+      const box = (selector) => all(selector)[0].getBoundingClientRect()
+      return {
+        page: document.documentElement.scrollWidth,
+        unused: innerWidth - box('.tiles').width > 40,
+        crossed: box('.stat svg').top < box('.stat b').bottom - 1,
+        broken: all('.table-of td').some((cell) => cell.clientHeight > 35),
+        figures: all('.legend .entry:first-child').slice(0, 2).map((head) => head.querySelectorAll('b').length),
+        scrolled: all('.legend').some((legend) => legend.scrollWidth > legend.clientWidth),
+      }
+    })()`)
+    expect(measured).toEqual({ page: width, unused: false, crossed: false, broken: false, figures: [5, 5], scrolled: false })
+    if (width < 2560) await expectAccessible(page)
+  })
+
+  it('obeys kiosk, theme and timezone, and shows a single panel at /d-solo', async () => {
+    await open('d/details?kiosk&theme=dark')
+    expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(20, 23, 26)')
+    expect([await page.locator('body > header').isVisible(), await page.locator('.times').count()]).toEqual([false, 0])
+    await page.keyboard.press('Escape')
+    await page.locator('body > header').waitFor()
+    await open('d/details?timezone=Asia/Tokyo&from=1700000000000&to=1700003600000')
+    expect(await page.getByLabel('From').inputValue()).toBe('2023-11-15 07:13:20')
+    await open('d-solo/details/title?orgId=1&panelId=8')
+    expect([await page.locator('.tile').count(), await tile('Load').boundingBox()]).toEqual([1, { x: 0, y: 0, width: 1280, height: 900 }])
+  })
+
+  it('marks a warning with an orange strip, which can be switched off', async () => {
+    await open('d/details?viewPanel=16&from=now-1m&refresh=5s')
+    /** The number of rows of pixels that have some orange. */
+    const orangeRows = () =>
+      page.evaluate(`(() => {
+        const canvas = document.querySelector('canvas')
+        const { data, width } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height)
+        const rows = new Set()
+        for (let i = 0; i < data.length; i += 4) if (data[i] > 180 && data[i + 1] > 100 && data[i + 2] < 60) rows.add(Math.floor(i / 4 / width))
+        return rows.size
+      })()`)
+    await expect.poll(orangeRows, { timeout: 40_000, interval: 1_000 }).toBe(4)
+    await screenshot(page, 'strip')
+    await page.getByLabel('Alerts and restarts').uncheck()
+    await expect.poll(orangeRows).toBe(0)
+  })
+
+  it('has numbers in its own dashboards, and no series of alerts in those of jobs', async () => {
+    await page.setViewportSize({ width: 1280, height: 2200 })
+    await open('d/promhive-self?from=now-5m')
+    await tile('Duration of scrapes').locator('canvas').waitFor()
+    await screenshot(page, 'promhive')
+    expect(await page.getByText('No numbers').count()).toBe(0)
+    await open('d/job:shop')
+    expect(await page.locator('.tile h3').first().textContent()).toBe('stock')
+  })
+
+  it('explains a pasted $__rate_interval', async () => {
+    await page.goto(
+      `${server.url}/query?${new URLSearchParams({ 'g0.expr': 'rate(stock{job!="$x"}[$__rate_interval])', 'g0.tab': 'table' })}`,
+    )
+    await page.getByRole('button', { name: 'Replace $__rate_interval with 5m' }).click()
+    await page.getByText('1 series').first().waitFor()
+    expect(new URL(page.url()).searchParams.get('g0.expr')).toBe('rate(stock{job!="$x"}[5m])')
+  })
+
+  it('notices a changed file', async () => {
+    await open()
+    const panels = detailedDashboard.panels.map((one, i) => (i === 0 ? { ...one, type: 'gauge', title: 'Changed' } : one))
+    home.write('boards/details.json', JSON.stringify({ ...detailedDashboard, panels }))
+    await tile('Changed').locator('.gauge').waitFor()
+  })
+
+  it.each(['hangs', 'is down'])('shows on a scrolled page that the server %s', async (fault) => {
+    await open()
+    await page.mouse.wheel(0, 600)
+    await tile('Stock').locator('canvas').waitFor()
+    if (fault === 'hangs') server.process.signal('SIGSTOP')
+    else await server.stop('SIGKILL')
+    const banner = page.getByRole('alert').filter({ hasText: 'cannot be reached' })
+    await page.locator('.dashboard-top .outage').waitFor({ timeout: 40_000 })
+    await tile('Stock').getByText('data of').waitFor()
+    await screenshot(page, 'outage')
+    expect([await banner.count(), await isInView(banner), await isInView(page.getByLabel('Time shown'))]).toEqual([1, true, true])
+    if (fault === 'hangs') server.process.signal('SIGCONT')
+    else await start()
+    await page.locator('.tile.stale, .outage').first().waitFor({ state: 'detached' })
+  })
+})

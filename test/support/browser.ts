@@ -1,0 +1,46 @@
+// A real Chromium, and checks of its pages.
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { chromium } from 'playwright-core'
+import { expect } from 'vitest'
+import { buildUiIfStale } from './build.ts'
+
+export async function startBrowser() {
+  await buildUiIfStale()
+  const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim()
+  return chromium.launch({ executablePath, args: ['--no-sandbox'] })
+}
+
+/** Runs axe in both themes. */
+export async function expectAccessible(page) {
+  await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
+  // Themes differ in their colours alone
+  for (const [colorScheme, runOnly] of Object.entries({
+    dark: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'],
+    light: ['color-contrast'],
+  })) {
+    await page.emulateMedia({ colorScheme })
+    const violations = async () => {
+      const found = await page.evaluate(`axe.run(document, ${JSON.stringify({ runOnly, resultTypes: ['violations'] })})`)
+      return found.violations.map(({ id, nodes }) => [id, nodes[0].html, nodes[0].failureSummary])
+    }
+    // The colours of values follow the theme a moment later
+    await expect.poll(violations, { timeout: 15_000, interval: 2_000, message: colorScheme }).toEqual([])
+  }
+}
+
+/** With SCREENSHOTS=‹directory›, saves the page for a person to look at. */
+export async function screenshot(page, name, options = {}) {
+  const directory = process.env['SCREENSHOTS']
+  if (directory === undefined) return
+  mkdirSync(directory, { recursive: true })
+  await page.screenshot({ path: join(directory, `${name}.png`), ...options })
+}
+
+/** Waits until all panels in view have their data. */
+export async function panelsSettled(page) {
+  await page.locator('.tile').first().waitFor()
+  await page.locator('.tile[aria-busy="true"], .tile .late:not(:empty)').first().waitFor({ state: 'detached' })
+}
