@@ -179,6 +179,8 @@ export class HiveHolders implements SeriesHolders {
       })
     }
     if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
+    // The process that has replaced this one may have samples that no poll reveals, because it has the same node number.
+    if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
   }

@@ -39,7 +39,7 @@ export type LogChangesDependencies = Readonly<{
   joined: (shard: ShardId) => void
 }>
 
-type Waited = Readonly<{ polls: number; waitedMs: number }>
+type Attempt = Readonly<{ polls: number; waitedMs: number; isOver: () => boolean }>
 /** `isBefore`: the table lists that node before this one, which breaks ties. */
 type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
 type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
@@ -55,17 +55,17 @@ export class LogChanges {
     this.#deps = deps
   }
 
-  /** Resolves with the position where the replica continues, or null if it must be replaced. */
-  async continueLog(shard: ShardId, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
+  /** Resolves with the position where the replica continues, or null if it must be replaced or `isOver`. */
+  async continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
-    for (let polls = 1; !this.#stopped; polls++) {
+    for (let polls = 1; !this.#stopped && !isOver(); polls++) {
       if (membership.isPartitioned) {
         polls = 0
         sinceMs = clock.monotonicMs()
       }
       try {
-        const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs })
+        const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver })
         if (next !== undefined) return next
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
@@ -77,13 +77,14 @@ export class LogChanges {
   }
 
   /** One attempt of `continueLog`. Resolves with undefined if there is no decision yet. */
-  async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs }: Waited): Promise<ReplicaPosition | null | undefined> {
+  async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs, isOver }: Attempt): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
     if (first !== replica.log && base === replica.offset) {
       await log.restart(shard, first)
+      if (isOver()) return null
       await begins(shard, first)
       clock.after(0, () => joined(shard))
       return { log: first, offset: first - 1 }
@@ -91,6 +92,7 @@ export class LogChanges {
     if (polls === 0) return undefined
     const others = await this.#others(shard, row)
     const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.positions] : others.positions)
+    if (isOver()) return null
     if (isThere && first === replica.log) return replica
     if (polls < pollsMin) return undefined
     if (isThere && others.positions.some((one) => one.log === first)) {
@@ -113,12 +115,12 @@ export class LogChanges {
     const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
-    if (isThere && base !== undefined)
-      await membership.changeLogs!(shard, (newest) => withBase(newest, membership.number, { first, base: replica.offset, gone, owed }))
-    else {
-      const next = { first: nextLog(Math.max(replica.offset, first), random.next()), base: replica.offset, gone, owed }
-      await membership.changeLogs!(shard, (newest) => withNewLog(newest, membership.number, first, next))
-    }
+    const isRebased = isThere && base !== undefined
+    const next = { first: isRebased ? first : nextLog(Math.max(replica.offset, first), random.next()), base: replica.offset, gone, owed }
+    await membership.changeLogs!(shard, (newest) => {
+      if (isOver()) return null
+      return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
+    })
     logger.warn({ shard, behind: replica.offset }, 'NATS has lost the log of a shard: a new one begins after the records of this node')
     return undefined
   }

@@ -4,7 +4,7 @@
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { smallest } from '../../src/base/extremes.ts'
-import { count, integer, list, object, text } from '../../src/base/shape.ts'
+import { count, integer, list, object, text, withDefault } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
 import type { Base } from '../remote-write/announced.ts'
@@ -18,16 +18,20 @@ const idleWriteMs = 30_000
 const triesMax = 3
 
 type Endpoints = ReadonlyMap<string, EndpointPositions>
-/** `owner` is the sending node; 0 after a clean handover, with no request in flight. */
-export type Sent = Readonly<{ owner: NodeId; endpoints: Endpoints }>
+/** `owner` is the sending node; 0 after a clean handover, with no request in flight. Release 0.1 writes no `epoch`. */
+export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoints: Endpoints }>
 export type Taken = Sent & Readonly<{ version: number }>
 
 const rows = list(list(integer))
-const shape = object({ owner: count, endpoints: list(object({ key: text, done: rows, sending: rows })) })
+const shape = object({
+  owner: count,
+  epoch: withDefault<number | undefined>(count, undefined),
+  endpoints: list(object({ key: text, done: rows, sending: rows })),
+})
 
-export function encodeSent({ owner, endpoints }: Sent): Uint8Array {
+export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
   const all = Array.from(endpoints, ([key, { done, sending }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]) })) // prettier-ignore
-  return utf8Bytes(JSON.stringify({ owner, endpoints: all }))
+  return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 
 export async function readSent(value: VersionedValue): Promise<Taken | null> {
@@ -36,10 +40,10 @@ export async function readSent(value: VersionedValue): Promise<Taken | null> {
 }
 
 export function decodeSent(bytes: Uint8Array): Sent {
-  const { owner, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
+  const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
   const columns = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
   const byKey = endpoints.map(({ key, done, sending }) => [key, { done: columns(done), sending: columns(sending) }] as const)
-  return { owner, endpoints: new Map(byKey) }
+  return { owner, epoch, endpoints: new Map(byKey) }
 }
 
 /** The first record that some endpoint still needs; Infinity without endpoints. */
@@ -58,8 +62,9 @@ export function sentInLog(sent: Taken, begin: Offset): Taken {
 
 export type SentPositionsDependencies = Readonly<{
   shard: ShardId
-  /** This node. */
+  /** This node, and the epoch of its incarnation. */
   node: NodeId
+  epoch: number
   value: VersionedValue
   /** Stores the bases: the mappings from series refs to labels at given offsets. */
   file: PositionsFile
@@ -94,7 +99,7 @@ export class SentPositions implements PositionStore {
   /** Makes this node the sender. Returns null if another node won the race. */
   static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
     const endpoints = before?.endpoints ?? new Map<string, EndpointPositions>()
-    const version = await deps.value.write(encodeSent({ owner: deps.node, endpoints }), before?.version ?? 0)
+    const version = await deps.value.write(encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }), before?.version ?? 0)
     return version === null ? null : new SentPositions(deps, endpoints, version)
   }
 
@@ -150,9 +155,9 @@ export class SentPositions implements PositionStore {
 
   /** Resolves with false if the write is not confirmed. Never rejects. */
   async #put(): Promise<boolean> {
-    const { value, clock, node, onLost } = this.#deps
+    const { value, clock, node, epoch, onLost } = this.#deps
     const endpoints = new Map(this.#endpoints)
-    const bytes = encodeSent({ owner: this.#owner, endpoints })
+    const bytes = encodeSent({ owner: this.#owner, epoch, endpoints })
     const check = crc32c(bytes, 0, bytes.length)
     for (let tries = 0; tries < triesMax && !this.isLost; tries++) {
       try {
@@ -164,9 +169,10 @@ export class SentPositions implements PositionStore {
           this.#storedMs = clock.monotonicMs()
           return true
         }
-        // A version conflict is either a takeover or this node's own earlier write, whose response was lost.
+        // A version conflict is either a takeover, possibly by a clone of this node,
+        // or an earlier write of this process whose response was lost.
         const found = await readSent(value)
-        if (found !== null && found.owner !== node) {
+        if (found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)) {
           this.isLost = true
           onLost()
         } else this.#version = found?.version ?? 0

@@ -56,7 +56,7 @@ type State =
 
 export type SenderView = Readonly<{
   isSending: boolean
-  /** Another node has taken over from this one. */
+  /** Another node, or a newer process of this one, has taken over. */
   isLost: boolean
   /** This node has an open replica of the shard. */
   isHeld: boolean
@@ -153,9 +153,8 @@ export class ShardSender {
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
     const nowMs = remoteWrite.clock.monotonicMs()
-    switch (
-      nextStep({ isSending, isLost: isSending && state.positions.isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
-    ) {
+    const isLost = isSending && (state.positions.isLost || membership.fence !== null)
+    switch (nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })) {
       case 'stay':
         // Restart the wait after the partition, because another node may keep sending meanwhile.
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
@@ -211,7 +210,10 @@ export class ShardSender {
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
     const onLost = (): void => void this.poll()
-    const positions = await SentPositions.take({ shard, node: membership.number, value, file, clock, onLost }, sent)
+    const positions = await SentPositions.take(
+      { shard, node: membership.number, epoch: membership.epoch, value, file, clock, onLost },
+      sent,
+    )
     if (positions === null) return
     this.#unsaved = null
     const stored: StoredRecordsDependencies = {

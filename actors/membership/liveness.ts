@@ -37,7 +37,7 @@ type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly si
 export class Liveness {
   readonly #clock: Clock
   readonly #own: NodeId
-  readonly #startMs: number
+  readonly startMs: number
   readonly #heard = new Map<number, Heard>()
   /** For each shard, when another node last claimed to be its leader. */
   readonly #claimedMs: number[] = []
@@ -51,8 +51,8 @@ export class Liveness {
   constructor(clock: Clock, own: NodeId) {
     this.#clock = clock
     this.#own = own
-    this.#startMs = this.#listeningMs = clock.monotonicMs()
-    this.#leadMs = clock.nowMs() - this.#startMs
+    this.startMs = this.#listeningMs = clock.monotonicMs()
+    this.#leadMs = clock.nowMs() - this.startMs
   }
 
   hear(heartbeat: Heartbeat): void {
@@ -74,7 +74,7 @@ export class Liveness {
 
   get isPartitioned(): boolean {
     if (this.#partitionedMs !== null) return true
-    const heardMs = this.#heard.get(this.#own)?.atMs ?? this.#startMs
+    const heardMs = this.#heard.get(this.#own)?.atMs ?? this.startMs
     if (this.#clock.monotonicMs() - Math.max(heardMs, this.#listeningMs) <= partitionedMs) return false
     this.#partitionedMs = heardMs
     return true

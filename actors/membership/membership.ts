@@ -57,8 +57,11 @@ export interface Membership {
   /**
    * Makes this process the newest incarnation of its node, which fences all others. Returns its epoch.
    * @param newest the highest epoch that the local replicas have seen.
+   * @param hasEnded whether the last process on this data directory ended cleanly.
    */
-  incarnate(newest: number): number
+  incarnate(newest: number, hasEnded: boolean): number
+  /** The result of `incarnate`; 0 before that. */
+  readonly epoch: number
   /** Reports that an incarnation of this node with the given epoch exists. If it is newer, this process is fenced. */
   noteEpoch(epoch: number): void
   /** For how long this node has been receiving its own heartbeats through NATS without interruption. */
@@ -75,7 +78,7 @@ export interface Membership {
   isAlive(node: NodeId): boolean
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number
-  /** Whether another live node may still believe that it leads a shard, and so answer queries without checking the end of the log. */
+  /** Whether another process may still believe that it leads a shard, and so answer queries without checking the end of the log. */
   isClaimed(shard: ShardId): boolean
   /** The time since another node's heartbeat last claimed leadership of a shard. */
   unclaimedMs(shard: ShardId): number

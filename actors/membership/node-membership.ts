@@ -41,7 +41,7 @@ import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
-import { busyPollMs, heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
+import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 const heartbeatSubject = 'hive.beat'
@@ -72,6 +72,8 @@ export class NodeMembership implements Membership {
   #joinedRevision: number
   /** Null until the storage is open. A process that fails to start must not fence one that is running. */
   #incarnation: Incarnation | null = null
+  /** Until when an earlier incarnation may still answer queries as a leader, by the monotonic clock. */
+  #predecessorUntilMs = -Infinity
   readonly #handlers = new Set<() => void>()
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
@@ -151,14 +153,21 @@ export class NodeMembership implements Membership {
   }
 
   /** The epoch is the time in seconds, unless that is not above all known epochs. The claim in the table follows as soon as NATS allows. */
-  incarnate(newest: number): number {
+  incarnate(newest: number, hasEnded: boolean): number {
     const { disk, clock, random } = this.#deps
     const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
-    const epoch = Math.max(readEpoch(disk, this.#directory), claimed, newest, Math.floor(clock.nowMs() / 1000)) + 1
+    const stored = readEpoch(disk, this.#directory)
+    // The copy of a running node's disk looks like a crash, and the original may only be suspended or partitioned.
+    if (claimed > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
+    const epoch = Math.max(stored, claimed, newest, Math.floor(clock.nowMs() / 1000)) + 1
     writeEpoch(disk, this.#directory, epoch)
     this.#incarnation = { epoch, id: randomHex(random, 4) }
     void this.#publishEntry()
     return epoch
+  }
+
+  get epoch(): number {
+    return this.#incarnation?.epoch ?? 0
   }
 
   noteEpoch(epoch: number): void {
@@ -180,6 +189,7 @@ export class NodeMembership implements Membership {
     if (!this.#life.send({ type: kind })) return
     this.fence = { kind, why }
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
+    this.#assignWork()
     for (const handler of this.#handlers) handler()
   }
 
@@ -235,6 +245,7 @@ export class NodeMembership implements Membership {
 
   isClaimed(shard: ShardId): boolean {
     if (this.isPartitioned) return false
+    if (this.#deps.clock.monotonicMs() < this.#predecessorUntilMs) return true
     const { nodes, rows } = this.table
     const claims = (node: NodeId): boolean => this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
@@ -324,7 +335,7 @@ export class NodeMembership implements Membership {
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
-      const work = planWork(table, (node) => this.isAlive(node), this.#weights, 0)
+      const work = planWork(table, (node) => this.isAlive(node), this.#weights, { uneven: 0 })
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
   }
@@ -387,11 +398,10 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * The checksum of this node's configuration. It is '' while the node's clock is wrong, so that others take over: its
-   * samples and alerts would have wrong timestamps.
+   * The checksum of this node's configuration; '' if it takes no work, because it is fenced or its clock is wrong.
    */
   get #shared(): string {
-    return this.#liveness.isClockOff ? '' : this.#configuration
+    return this.fence !== null || this.#liveness.isClockOff ? '' : this.#configuration
   }
 
   #hear(heartbeat: Heartbeat): void {
@@ -483,6 +493,13 @@ export class NodeMembership implements Membership {
     return weights
   }
 
+  /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */
+  get #pinnedSlots(): ReadonlySet<number> {
+    const moved = this.work.movedSlots
+    const slots = moved.size === 0 ? [] : this.#known.groups().map(({ keyHash }) => keyHash % this.table.work.length)
+    return new Set(slots.filter((slot) => moved.has(slot)))
+  }
+
   #pollInventories(): void {
     const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
     const differ = new Set(heard.map((node) => this.configurationOf(node))).size > 1
@@ -562,7 +579,8 @@ export class NodeMembership implements Membership {
     const planner = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
     if (this.#planning || !this.#mayPlan || planner?.number !== this.number) return
     const nowMs = this.#deps.clock.monotonicMs()
-    const liveness = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.sinceHeartbeatMs(number) <= lostMs ? 1 : 0)).join('')
+    const states = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.sinceHeartbeatMs(number) <= lostMs ? 1 : 0))
+    const liveness = `${states.join('')} ${this.#pinnedSlots.size}`
     if (this.#settled?.table === table && this.#settled.liveness === liveness && nowMs < this.#settled.untilMs) return
     if (this.#next(table) === null) {
       this.#settled = { table, liveness, untilMs: nowMs + levelEveryMs }
@@ -584,7 +602,7 @@ export class NodeMembership implements Membership {
     const isThere = (node: NodeId): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
     const rows = planPartial(table, planShards(table, isThere), (node) => this.isAlive(node), isThere)
     assertPlan(table.rows, rows)
-    const work = planWork(table, (node) => this.isAlive(node), this.#weights)
+    const work = planWork(table, (node) => this.isAlive(node), this.#weights, { pinned: this.#pinnedSlots })
     const holds = (node: NodeId): boolean =>
       rows.some(({ ready, learning, partial }) => ready.includes(node) || learning.includes(node) || partial?.includes(node) === true)
     const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !holds(number) && !work.includes(number)

@@ -57,6 +57,13 @@ export class OwnWork implements WorkShare {
     return ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
 
+  /** The slots that the table has recently given to another node. */
+  get movedSlots(): ReadonlySet<number> {
+    const sinceMs = this.#clock.monotonicMs() - movingMs
+    const recent = this.#past.filter(({ endMs }) => endMs > sinceMs)
+    return new Set(recent.flatMap(({ assignment: { slots } }) => [...slots.keys()].filter((i) => slots[i] !== this.#current.slots[i])))
+  }
+
   onChange(handler: () => void): () => void {
     this.#handlers.add(handler)
     return () => void this.#handlers.delete(handler)

@@ -23,6 +23,7 @@ import { AnnouncedSeries, type Base } from './announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
+import { setBackTo } from '../storage-shard/shared/record-bounds.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
 import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
@@ -410,7 +411,7 @@ export class Endpoint {
       const time = times[i]!
       const newest = series.newest[one]!
       if (time > newest) series.newest[one] = time
-      else if (!this.#takesLate(shard, i, newest - time, batch, late)) continue
+      else if (!this.#takesLate(shard, i, time, newest, batch, late)) continue
       if (time > newestMs) newestMs = time
       if (time < oldestMs) {
         tooOld++
@@ -477,14 +478,17 @@ export class Endpoint {
    * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. In a hive, valid samples may be
    * late after a NATS outage; they are added to `late` and sent in separate requests.
    */
-  #takesLate(shard: number, entry: number, behindMs: number, { outOfOrderWindowMs }: WriteBatch, late: number[]): boolean {
-    if (behindMs === 0) return false
+  #takesLate(shard: number, entry: number, timeMs: number, newestMs: number, batch: WriteBatch, late: number[]): boolean {
+    if (timeMs === newestMs) return false
     const announced = this.#announced[shard]!
-    if (behindMs > outOfOrderWindowMs) {
+    const isShared = this.#deps.log.isShared === true
+    // The storage also accepts a record that newer ones have overtaken, because its writer was suspended or has a slow clock.
+    const isOvertaken = isShared && newestMs > setBackTo(batch, Math.max(newestMs, this.#rates.newestMs))
+    if (newestMs - timeMs > batch.outOfOrderWindowMs && !isOvertaken) {
       announced.refuse(entry)
       return false
     }
-    if (this.#deps.log.isShared !== true) return true
+    if (!isShared) return true
     if (announced.again === null || announced.again.has(entry)) late.push(entry)
     return false
   }
@@ -542,7 +546,7 @@ export class Endpoint {
       if (one < 0) return drop('unintentionally_dropped_series')
       if (verdicts?.[length + i] === verdict.duplicate) return
       if (timeMs > series.newest[one]!) series.newest[one] = timeMs
-      else if (!this.#takesLate(shard, length + i, series.newest[one]! - timeMs, batch, late)) return
+      else if (!this.#takesLate(shard, length + i, timeMs, series.newest[one]!, batch, late)) return
       newestMs = Math.max(newestMs, timeMs)
       const why = filter.dropsHistogram(one, sample)
       if (why !== null) return why === 'unwanted' ? undefined : drop(why)

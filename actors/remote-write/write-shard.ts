@@ -202,16 +202,17 @@ export class WriteShard {
         metrics.succeeded(counts, newestMs, tookMs)
         return true
       }
-      if (outcome.kind === 'refused' && this.#isHeld) {
-        logger.info({ count: sum(counts), answer: outcome.why }, 'a request that was repeated after a restart had already arrived')
-        return true
-      }
+      // After a lost log, a refusal does not show that a repeated request had arrived: the receiver may have only some of its samples.
       if (outcome.kind === 'refused' && request.after[0]! <= (this.#deps.log.repeatedUntil ?? 0)) {
         const parts = splitRequest(body, builder.version)
         if (parts === null) return true
         // The metadata has already been counted.
         const rest = { ...request, described: new Uint32Array(described.length) }
         for (const [i, part] of parts.entries()) if (!(await this.#send({ ...rest, body: part, counts: halfOf(counts, i) }))) return false
+        return true
+      }
+      if (outcome.kind === 'refused' && this.#isHeld) {
+        logger.info({ count: sum(counts), answer: outcome.why }, 'a request that was repeated after a restart had already arrived')
         return true
       }
       if (outcome.kind === 'refused') {

@@ -77,6 +77,8 @@ export class RuleManager {
   readonly #environment: RuleEnvironment
   readonly #groups = new Map<string, Running>()
   readonly #leaving = new Set<Timer>()
+  /** Groups that have moved to another node, until their last evaluation has ended. */
+  readonly #released = new Set<Promise<void>>()
   /** Reloads and the stop are carried out one after the other. */
   readonly #changes = new Serial()
   /** The latest options, with the groups of all nodes. */
@@ -113,6 +115,7 @@ export class RuleManager {
         for (const group of this.#groups.values()) if (group.actor !== null && group.state.shouldRestore) this.#inherit(group)
       }
     this.#unshare = deps.share?.onChange(() => {
+      this.#release((group) => !deps.share!.isOwn(groupItem(group)))
       // The expressions have been parsed before, so this cannot fail
       void this.#changes.run(async () => (this.#options === null ? undefined : this.#apply(this.#options)))
     })
@@ -155,7 +158,7 @@ export class RuleManager {
     this.#leaving.clear()
     for (const { state } of this.#groups.values()) state.cancel()
     return this.#changes.run(async () => {
-      await Promise.all(Array.from(this.#groups.values(), (group) => this.#end(group)))
+      await Promise.all([...Array.from(this.#groups.values(), (group) => this.#end(group)), ...this.#released])
     })
   }
 
@@ -242,13 +245,10 @@ export class RuleManager {
     }
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
+    this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
-    const moved = leaving.filter(([key]) => configured.has(key) && !wanted.has(key))
-    // A slow evaluation of a departing group would delay the arriving groups, so it is cancelled. The new owner repeats it.
-    const timer = moved.length === 0 ? null : this.#deps.clock.after(movedWaitMs, () => moved.forEach(([, { state }]) => state.cancel()))
     const slotsMs = new Map(share === undefined ? [] : leaving.map(([key, { actor }]) => [key, actor?.snapshot()?.context.slotMs]))
     await Promise.all(leaving.map(([, group]) => this.#end(group)))
-    timer?.cancel()
     for (const [key, { state }] of leaving) {
       const successor = wanted.get(key)?.state
       if (successor !== undefined && successor !== null) successor.copyState(state)
@@ -262,6 +262,24 @@ export class RuleManager {
       const running: Running = { ...group, state, replacedSlotMs: slotsMs.get(key), actor: null }
       this.#groups.set(key, running)
       if (this.#started) this.#run(running)
+    }
+  }
+
+  /**
+   * Stops the groups that have moved to another node. Their new owner waits only for a few seconds, so this must not queue behind other
+   * changes, nor wait for an evaluation: a slow one is cancelled, and the new owner repeats it.
+   */
+  #release(hasMoved: (group: RuleGroup) => boolean): void {
+    for (const [key, group] of this.#groups) {
+      if (!hasMoved(group.state.options)) continue
+      this.#groups.delete(key)
+      const timer = this.#deps.clock.after(movedWaitMs, () => group.state.cancel())
+      const ending = this.#end(group).then(() => {
+        timer.cancel()
+        this.#released.delete(ending)
+        if (!this.#groups.has(key)) this.#environment.metrics.removeGroup(key)
+      })
+      this.#released.add(ending)
     }
   }
 

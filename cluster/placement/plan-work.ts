@@ -54,13 +54,14 @@ export function workShares(table: ClusterTable, weights: readonly number[]): Rea
  * Reassigns the slots of nodes that are down or draining, and balances the load. Slots move only if necessary.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
  * @param weights how much work each slot has.
+ * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
  */
 export function planWork(
   table: ClusterTable,
   isAlive: (node: number) => boolean,
   weights: readonly number[],
-  uneven = unevenMax,
+  { uneven = unevenMax, pinned = new Set() }: Readonly<{ uneven?: number; pinned?: ReadonlySet<number> }> = {},
 ): readonly number[] {
   const nodes = table.nodes.filter(({ number, state }) => state === 'member' && isAlive(number)).map(({ number }) => number)
   if (nodes.length === 0) return table.work
@@ -69,10 +70,11 @@ export function planWork(
   const weightOf = (slot: number): number => (weights[slot] ?? 0) + little
   const loads = new Map(nodes.map((node) => [node, 0]))
   const work = table.work.slice()
+  /** By node: the slots that may move. */
   const own = new Map<number, number[]>(nodes.map((node) => [node, []]))
   const give = (slot: number, node: number): void => {
     work[slot] = node
-    own.get(node)!.push(slot)
+    if (!pinned.has(slot)) own.get(node)!.push(slot)
     loads.set(node, loads.get(node)! + weightOf(slot))
   }
   let total = 0

@@ -53,16 +53,20 @@ alerting: {alertmanagers: [{static_configs: [{targets: ['${alertmanagers[0]}:909
     }
     await world.clock.advance(35_000)
     const listed = (channel) => Promise.all(names.map((name) => world.node(name).roles.control.request(channel, null)))
+    const assignments = []
     for (const name of order) {
       world.reload(name, 1)
       for (let seconds = 1; seconds <= 25; seconds++) {
         await world.clock.advance(1_000)
+        assignments.push(world.node('a').membership.table.work.join())
         const groups = (await listed(channels.ruleGroups)).flat().map((group) => group.name)
         expect(groups).toEqual([...new Set(groups)])
         const targets = (await listed(channels.activeTargets)).map((list) => list.map(({ scrapeUrl }) => new URL(scrapeUrl).hostname))
         expect(targets.flat()).toEqual(expect.arrayContaining(hosts))
         // Discovery reports changes every five seconds, and the pool applies them up to five seconds later
         if (seconds < 15) continue
+        // The planner checks the balance now and then, and two nodes scrape a target for three seconds when it moves
+        if (new Set(assignments.slice(-5)).size > 1) continue
         expect(targets.flat().sort(compareText)).toEqual([...hosts, ...addedHosts].sort(compareText))
         for (const { length } of targets) expect(length).toBeLessThanOrEqual(15 + added)
       }

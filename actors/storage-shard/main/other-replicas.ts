@@ -16,8 +16,9 @@ export interface OtherReplicas {
   /**
    * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the position from which the
    * replica continues, in the same log or a new one. Null means that it has diverged from the other replicas and will be replaced.
+   * @param isOver whether the replica has been dropped meanwhile. Its position is then meaningless, and the recovery must end.
    */
-  continueLog(shard: ShardId, replica: ReplicaPosition): Promise<ReplicaPosition | null>
+  continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null>
   /** Whether this is a partial replica: built only from what the log still contains, while the in-sync replicas are down. */
   isPartial(shard: ShardId): boolean
   /** Whether applying a shard's records may be deferred, because another node acks them and serves its queries. */

@@ -314,7 +314,7 @@ export class StorageWorkers {
     const isOver = (): boolean => held.state !== joining
     const before = { log: held.log!, offset: await this.#recall(running, held, shard, offset, isOver) }
     if (isOver()) return
-    const position = await this.#options.others!.continueLog(shard, before)
+    const position = await this.#options.others!.continueLog(shard, before, isOver)
     if (isOver()) return
     held.state = { kind: 'open' }
     if (position === null) return

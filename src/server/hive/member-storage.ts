@@ -196,9 +196,9 @@ export class MemberStorage implements HivePart {
     return this.#log
   }
 
-  publisher(newest: number): number {
+  publisher(newest: number, hasEnded: boolean): number {
     const { membership } = this.#deps
-    return membership.number * publisherEpochs + membership.incarnate(newest)
+    return membership.number * publisherEpochs + membership.incarnate(newest, hasEnded)
   }
 
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void {
@@ -260,8 +260,8 @@ export class MemberStorage implements HivePart {
     return logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
-  continueLog(shard: ShardId, replica: ReplicaPosition): Promise<ReplicaPosition | null> {
-    return this.#changes.continueLog(shard, replica)
+  continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
+    return this.#changes.continueLog(shard, replica, isOver)
   }
 
   /** Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers. */

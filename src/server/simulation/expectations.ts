@@ -1,4 +1,6 @@
 // The statements of a script that check something at one moment. They see only what users see: responses, acks, pages and the status.
+import { Cancel } from '../../base/cancel.ts'
+import { evaluationMs, ruleSeries } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
 import type { Workload } from './workload.ts'
 
@@ -25,6 +27,20 @@ const acksWrites: Check = async ({ clock }, { written }) => {
     ([, samples]) => !samples.some(({ ackedMs }) => ackedMs < Infinity && ackedMs > clock.monotonicMs() - writtenWithinMs),
   )
   return waiting.length === 0 ? null : `no recent ack for client ${waiting.map(([client]) => client).join(' and ')}`
+}
+
+/** A rule that has just moved may be one interval behind. */
+const recordsRules: Check = async ({ clock, nodes }) => {
+  const late: string[] = []
+  for (const name of ruleSeries) {
+    const { values } = await nodes[0]!.roles.queries.ruleQuery(
+      `last_over_time(${name}[${2 * evaluationMs}ms])`,
+      clock.nowMs(),
+      new Cancel(),
+    )
+    if (values.length === 0) late.push(name)
+  }
+  return late.length === 0 ? null : `no recent result of ${late.join(' and ')}`
 }
 
 function paged(host: string, statuses: string): Check {
@@ -54,6 +70,7 @@ const statements: readonly (readonly [RegExp, (...parts: string[]) => Check])[] 
   [/^expect (\w+) answers in full$/, (name) => responds(name, ['complete'])],
   [/^expect (\w+) warns$/, (name) => responds(name, ['partial', 'failed'])],
   [/^expect writes succeed$/, () => acksWrites],
+  [/^expect rules run$/, () => recordsRules],
   [/^expect members (.+)$/, hasMembers],
   [/^expect at least (\d+) nodes have left$/, haveLeft],
   [/^expect pages of (\w+):((?: firing| resolved)*)$/, (host, statuses) => paged(host, statuses.trim())],

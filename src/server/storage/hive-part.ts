@@ -18,7 +18,7 @@ export interface HivePart extends OtherReplicas {
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
   openLog(): Promise<ReadableLog & RecordLog>
   /** Returns this node's number as a publisher, which is higher than all earlier ones. @param newest the highest epoch in its shards. */
-  publisher(newest: number): number
+  publisher(newest: number, hasEnded: boolean): number
   /** The sequence of the oldest record that this node may have to send to a shard again. */
   resendsFrom(shard: ShardId): number
   /**

@@ -164,7 +164,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       ;[workers, recovered] = startWorkers()
     }
     await recovered
-    const opened = (appender = newAppender(options, deps, log, workers, layout.shards))
+    // Outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid any more
+    const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
+    const opened = (appender = newAppender(options, deps, log, publisher, layout.shards))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     opened.limits.current = () => shardLimits(options, settings, layout.shards, hive)
@@ -305,11 +307,9 @@ function newAppender(
   options: StorageOptions,
   { clock, logger, hive }: StorageDependencies,
   log: RecordLog,
-  workers: StorageWorkers,
+  publisher: number,
   shards: number,
 ): LogAppender {
-  // outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid any more
-  const publisher = hive?.publisher(workers.publisher) ?? (workers.publisher + 1) % publisherEpochs
   const appender = new LogAppender({
     log,
     clock,

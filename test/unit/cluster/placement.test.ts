@@ -151,6 +151,9 @@ it('work is level, moves little, and stays with who stands in', () => {
   const mean = weights.reduce((a, b) => a + b) / 3
   for (const node of [1, 2, 3]) expect(Math.abs(share(work, node) - mean)).toBeLessThan(mean * 0.05)
   expect(planWork({ ...one, work }, () => true, weights)).toBe(work)
+  const first = { ...one, work: work.map(() => 1) }
+  const slot = planWork(first, () => true, weights).indexOf(2)
+  expect(planWork(first, () => true, weights, { pinned: new Set([slot]) })[slot]).toBe(1)
   const after = planWork({ ...one, work }, (node) => node !== 2, weights)
   const moved = after.filter((owner, slot) => owner !== work[slot])
   expect(after).not.toContain(2)

@@ -59,6 +59,7 @@ function hive({
   const membership = {
     number: 1,
     table: { ...table, rows },
+    fence: null,
     connectedForMs: Infinity,
     get isPartitioned() {
       return world.cutOff.has(1)

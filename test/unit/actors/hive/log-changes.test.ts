@@ -8,10 +8,11 @@ const away = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'no answer'))
 
 it.each([
   ['in-sync replica', { ready: [1, 2], learning: [] }, true],
+  ['replica that is dropped while it is saved', { ready: [1, 2], learning: [] }, false],
   ['replica that was to be made anew', { ready: [2], learning: [1] }, true],
   // what in-sync ones have from before its beginning would be lost
   ['partial replica', { ready: [2, 3], learning: [], partial: [1] }, false],
-])('a %s: %j begins one: %s', async (_, row, isWanted) => {
+])('a %s: %j begins one: %s', async (replica, row, isWanted) => {
   const clock = simulatedClock()
   let changed = row
   const membership = {
@@ -23,9 +24,11 @@ it.each([
   }
   const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false }
   const logger = { debug: () => {}, warn: () => {} }
-  const parts = { membership, log, clock, logger, random: { next: () => 0 }, request: away, save: async () => true }
+  let isDropped = false
+  const save = async () => ((isDropped = replica.includes('dropped')), true)
+  const parts = { membership, log, clock, logger, random: { next: () => 0 }, request: away, save }
   const changes = new LogChanges({ ...parts, appliedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
-  void changes.continueLog(0, { log: 1, offset: 50 })
+  void changes.continueLog(0, { log: 1, offset: 50 }, () => isDropped)
   await clock.advance(300_000)
   changes.stop()
   expect(changed.logs?.map(({ base, owed }) => [base, owed.nodes])).toEqual(

@@ -20,10 +20,15 @@ const clocksApartMsMax = 10_000
 export const setBackMsMax = 86_400_000
 
 export function boundsOf(batch: WriteBatch, { maxTime, minValidMs }: Readonly<{ maxTime: number; minValidMs: number }>): Bounds {
-  const aheadMs = maxTime - batch.appendedMs
   return {
     minValidMs,
     oldestMs: batch.outOfOrderWindowMs > 0 ? maxTime - batch.outOfOrderWindowMs : Infinity,
-    setBackToMs: aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? batch.appendedMs : Infinity,
+    setBackToMs: setBackTo(batch, maxTime),
   }
+}
+
+/** See `Bounds.setBackToMs`. */
+export function setBackTo({ appendedMs }: WriteBatch, maxTime: number): number {
+  const aheadMs = maxTime - appendedMs
+  return aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? appendedMs : Infinity
 }
