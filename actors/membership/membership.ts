@@ -41,6 +41,11 @@ export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' |
   return isThere(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isThere) ?? leader)
 }
 
+/** Whether this node is the live member with the lowest number, which does the tasks that only one node should do. */
+export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>): boolean {
+  return membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
+}
+
 export interface Membership {
   /** This node's number in the hive. */
   readonly number: NodeId

@@ -1,11 +1,9 @@
 // Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
-// heartbeats which shards it leads and which work it owns. The live member with the lowest number is also the planner: it reassigns shards
-// and work when nodes join, leave or fail. Two planners at once are harmless, because the table changes by compare-and-set.
+// heartbeats which shards it leads and which work it owns.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
-import { planShards } from '../../cluster/placement/plan-shards.ts'
-import { planPartial, withoutPartial } from '../../cluster/placement/plan-partial.ts'
+import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import {
@@ -18,7 +16,6 @@ import {
   type Incarnation,
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
-import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -39,19 +36,16 @@ import { Liveness, type Heartbeat } from './liveness.ts'
 import { Inventories } from './inventories.ts'
 import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
+import { Planner } from './planner.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 const heartbeatSubject = 'hive.beat'
-/** How often the planner checks the balance of work while neither the table nor the set of live nodes changes. */
-const levelEveryMs = 30_000
 /** A node that crashes may lose the samples of its last moments, because writes are batched. */
 const unwrittenMs = 3_000
 const changeDeadlineMs = 30_000
-/** After a NATS outage, the planner waits this long for heartbeats before it judges other nodes. */
-const listenMs = 2 * heartbeatEveryMs
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
 /** A larger clock skew is logged, because the timestamps of different nodes would not line up. */
@@ -91,9 +85,7 @@ export class NodeMembership implements Membership {
   readonly #headBytes: number
   readonly #reachedBy: () => ReachedBy
   #isPublishingEntry = false
-  #planning = false
-  /** The last state that needed no change, remembered so that the planner does not recompute it every second. */
-  #settled: Readonly<{ table: ClusterTable; liveness: string; untilMs: number }> | null = null
+  readonly #planner: Planner
   readonly #lost: LostTable
   readonly #unreached: UnreachedNodes
   #stopped = false
@@ -114,6 +106,7 @@ export class NodeMembership implements Membership {
     this.#inventories = new Inventories(number, this.bus, items, () => this.#assignWork())
     this.#lost = new LostTable(number, localTable, deps)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
+    this.#planner = new Planner({ ...deps, membership: this, localTable, weights: () => this.#weights, pinned: () => this.#pinnedSlots })
     this.#endings = [
       this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
@@ -376,7 +369,7 @@ export class NodeMembership implements Membership {
     void this.#lost.poll()
     void this.#unreached.poll(this)
     void this.#publishEntry()
-    void this.#plan()
+    void this.#planner.poll()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
   }
 
@@ -564,51 +557,5 @@ export class NodeMembership implements Membership {
     // If NATS is unavailable, the next heartbeat tries again.
     await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
     this.#isPublishingEntry = false
-  }
-
-  /**
-   * Planning pauses after a NATS outage: a node that was isolated together with its NATS server kept receiving its own heartbeats, and
-   * considers all others lost until theirs arrive again.
-   */
-  get #mayPlan(): boolean {
-    return !this.isPartitioned && this.isAdmitted && this.#localTable.answeringMs >= listenMs
-  }
-
-  async #plan(): Promise<void> {
-    const { table } = this
-    const planner = table.nodes.find(({ number, state }) => state === 'member' && this.isAlive(number))
-    if (this.#planning || !this.#mayPlan || planner?.number !== this.number) return
-    const nowMs = this.#deps.clock.monotonicMs()
-    const states = table.nodes.map(({ number }) => (this.isAlive(number) ? 2 : this.sinceHeartbeatMs(number) <= lostMs ? 1 : 0))
-    const liveness = `${states.join('')} ${this.#pinnedSlots.size}`
-    if (this.#settled?.table === table && this.#settled.liveness === liveness && nowMs < this.#settled.untilMs) return
-    if (this.#next(table) === null) {
-      this.#settled = { table, liveness, untilMs: nowMs + levelEveryMs }
-      return
-    }
-    this.#planning = true
-    try {
-      await this.#localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
-    } catch (thrown) {
-      const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-      if (!isUnavailable) this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
-    } finally {
-      this.#planning = false
-    }
-  }
-
-  /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
-  #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const isThere = (node: NodeId): boolean => this.#liveness.sinceHeartbeatMs(node) <= lostMs
-    const rows = planPartial(table, planShards(table, isThere), (node) => this.isAlive(node), isThere)
-    assertPlan(table.rows, rows)
-    const work = planWork(table, (node) => this.isAlive(node), this.#weights, { pinned: this.#pinnedSlots })
-    const holds = (node: NodeId): boolean =>
-      rows.some(({ ready, learning, partial }) => ready.includes(node) || learning.includes(node) || partial?.includes(node) === true)
-    const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !holds(number) && !work.includes(number)
-    const nodes = table.nodes.some(isEmpty)
-      ? table.nodes.map((node): ClusterNode => (isEmpty(node) ? { ...node, state: 'left' } : node))
-      : table.nodes
-    return rows === table.rows && work === table.work && nodes === table.nodes ? null : { rows, work, nodes }
   }
 }

@@ -1,0 +1,82 @@
+// The planner is the live member with the lowest number. It reassigns shards and work when nodes join, leave or fail, by the functions in
+// cluster/placement/. Two planners at once are harmless, because the table changes by compare-and-set.
+import { PromhiveError } from '../../src/base/errors.ts'
+import { planPartial } from '../../cluster/placement/plan-partial.ts'
+import { planShards } from '../../cluster/placement/plan-shards.ts'
+import { planWork } from '../../cluster/placement/plan-work.ts'
+import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { assertPlan } from '../../protocols/bus/table-invariants.ts'
+import type { MembershipDependencies } from './joining.ts'
+import type { LocalTable } from './local-table.ts'
+import { isEstablished } from './member-machine.ts'
+import { isPlanner, type Membership } from './membership.ts'
+import { heartbeatEveryMs, lostMs } from './timers.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+
+export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger'> &
+  Readonly<{
+    membership: Membership
+    localTable: LocalTable
+    /** The number of targets in each slot. */
+    weights: () => readonly number[]
+    /** The slots that must not move for the sake of balance. */
+    pinned: () => ReadonlySet<number>
+  }>
+
+/** How often the balance of work is checked while neither the table nor the set of live nodes changes. */
+const levelEveryMs = 30_000
+/**
+ * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept receiving its own
+ * heartbeats, and considers all others lost until theirs arrive again.
+ */
+const listenMs = 2 * heartbeatEveryMs
+
+export class Planner {
+  readonly #deps: PlannerDependencies
+  #isPlanning = false
+  /** The last inputs that needed no change, so that they are not examined every second. */
+  #settled: Readonly<{ inputs: string; untilMs: number }> | null = null
+
+  constructor(deps: PlannerDependencies) {
+    this.#deps = deps
+  }
+
+  /** To be called with every heartbeat. Never rejects. */
+  async poll(): Promise<void> {
+    const { membership, localTable, pinned, clock, logger } = this.#deps
+    if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
+    const { table } = membership
+    const liveness = table.nodes.map(({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)}`)
+    const inputs = [table.revision, pinned().size, ...liveness].join()
+    if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
+    if (this.#next(table) === null) return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
+    this.#isPlanning = true
+    try {
+      await localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
+    } catch (thrown) {
+      const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+      if (!isUnavailable) logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
+    } finally {
+      this.#isPlanning = false
+    }
+  }
+
+  get #mayPlan(): boolean {
+    const { membership, localTable } = this.#deps
+    return !membership.isPartitioned && membership.isAdmitted && localTable.answeringMs >= listenMs
+  }
+
+  readonly #isThere = (node: NodeId): boolean => this.#deps.membership.sinceHeartbeatMs(node) <= lostMs
+
+  /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
+  #next(table: ClusterTable): Partial<ClusterTable> | null {
+    const { membership, weights, pinned } = this.#deps
+    const isAlive = (node: NodeId): boolean => membership.isAlive(node)
+    const rows = planPartial(table, planShards(table, this.#isThere), isAlive, this.#isThere)
+    assertPlan(table.rows, rows)
+    const work = planWork(table, isAlive, weights(), { pinned: pinned() })
+    const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !isEstablished({ ...table, rows, work }, number)
+    if (rows === table.rows && work === table.work && !table.nodes.some(isEmpty)) return null
+    return { rows, work, nodes: table.nodes.map((node) => (isEmpty(node) ? { ...node, state: 'left' } : node)) }
+  }
+}
