@@ -1,6 +1,7 @@
 // Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file is invalid, its last
 // groups are kept; if it is deleted, they are removed. Source: prometheus discovery/file.
 import { appendAll } from '../../base/append-all.ts'
+import { hexOf, sha256 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { always, duration, field, filePath, list } from '../../schema/schema.ts'
@@ -39,6 +40,8 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   const owner = {}
   /** The number of groups in each file when it was last read successfully; 0 for a file that never was. */
   const known = new Map<string, number>()
+  /** Digests of the files whose groups have been emitted. Any change makes all files be read, and parsing them would cost much more. */
+  const digests = new Map<string, string>()
   const watches = new Map<string, Watch>()
   let timer: Timer | null = null
   let settle: Timer | null = null
@@ -52,12 +55,17 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     }
   }
 
-  const read = (path: string): TargetGroup[] => {
+  /** Null if the file is unchanged. */
+  const read = (path: string): TargetGroup[] | null => {
     const { sizeBytes, modifiedMs } = disk.stat(path)
     if (sizeBytes > limits.configBytesMax) throw new PromhiveError('DISCOVERY', `${sizeBytes} bytes, limit ${limits.configBytesMax}`)
-    const groups = parseTargetGroups(disk.read(path), /\.json$/i.test(path) ? 'json' : 'yaml', (i) => `${path}:${i}`)
+    const bytes = disk.read(path)
+    const digest = hexOf(sha256(bytes))
+    const format = /\.json$/i.test(path) ? 'json' : 'yaml'
+    const groups = digest === digests.get(path) ? null : parseTargetGroups(bytes, format, (i) => `${path}:${i}`)
+    digests.set(path, digest)
     metrics.fileTimes.set(owner, path, Math.floor(modifiedMs / 1000))
-    return groups.map((group) => ({ ...group, labels: withLabel(group.labels, '__meta_filepath', path) }))
+    return groups?.map((group) => ({ ...group, labels: withLabel(group.labels, '__meta_filepath', path) })) ?? null
   }
 
   const readAll = (emit: (groups: readonly TargetGroup[]) => void): void => {
@@ -68,10 +76,11 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
       const before = known.get(path) ?? 0
       try {
         const groups = read(path)
+        trouble(path, '')
+        if (groups === null) continue
         appendAll(out, groups)
         appendAll(out, removed(path, groups.length, before))
         known.set(path, groups.length)
-        trouble(path, '')
       } catch (thrown) {
         if (!disk.exists(path)) {
           present.delete(path) // deleted since the directory was listed
@@ -87,6 +96,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
       if (present.has(path)) continue
       appendAll(out, removed(path, 0, count))
       known.delete(path)
+      digests.delete(path)
       trouble(path, '')
       metrics.fileTimes.remove(owner, path)
     }

@@ -56,6 +56,25 @@ it('reads JSON and YAML at once and every interval; __meta_filepath says where f
   ])
 })
 
+it('emits only the groups of changed files, and those of a file that returns unchanged', async () => {
+  const bench = discoveryBench()
+  const emitted: string[] = []
+  write('a.json', '[{"targets": ["a:1"]}]')
+  write('b.json', '[{"targets": ["b:1"]}]')
+  const mechanism = fileDiscovery.open({ kind: 'file', files: [at('*')], refreshIntervalMs: minute }, 'job', { ...bench.ports, watcher: deaf }) // prettier-ignore
+  mechanism.start((groups) => emitted.push(groups.map(({ targets }) => targets[0]?.[1] ?? 'none').join()))
+  stops.push(() => mechanism.stop())
+  for (const change of [
+    () => write('b.json', '[{"targets": ["b:2"]}]'),
+    () => rmSync(at('a.json')),
+    () => write('a.json', '[{"targets": ["a:1"]}]'),
+  ]) {
+    change()
+    await bench.clock.advance(minute)
+  }
+  expect(emitted).toEqual(['a:1,b:1', 'b:2', 'none', 'a:1'])
+})
+
 it('reads files as Windows and old editors save them', async () => {
   const bench = discoveryBench()
   const save = (name: string, text: string, encoding: BufferEncoding): void => writeFileSync(at(name), text, encoding)
