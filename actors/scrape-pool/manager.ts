@@ -69,6 +69,7 @@ export class ScrapeManager {
   readonly #waiting = new Set<string>()
   readonly #unshare: (() => void) | null
   #timer: Timer | null = null
+  #shareChanges = 0
   #stopped = false
 
   constructor(setup: ScrapeManagerSetup) {
@@ -89,6 +90,7 @@ export class ScrapeManager {
       steps: new SlotSteps(),
       seed: setup.offsetSeed,
       share: setup.share ?? null,
+      shareChanges: () => this.#shareChanges,
       pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? 0,
     }
     this.#unshare = setup.share?.onChange(() => this.#syncAll()) ?? null
@@ -173,9 +175,9 @@ export class ScrapeManager {
     return this.#job(pool).options
   }
 
-  /** Active targets, sorted by pool and URL. */
-  activeTargets(): readonly ActiveTarget[] {
-    return this.scrapePools().flatMap((name) =>
+  /** Active targets, sorted by pool and URL. @param pool '' for all pools. */
+  activeTargets(pool = ''): readonly ActiveTarget[] {
+    return this.#poolsNamed(pool).flatMap((name) =>
       this.#jobs
         .get(name)!
         .pool.active()
@@ -196,8 +198,9 @@ export class ScrapeManager {
     return paused.filter(({ target }) => order.one === '' || order.one === target.url).map((scrape) => this.#status(order.of, scrape))
   }
 
-  droppedTargets(): readonly DroppedTarget[] {
-    return this.scrapePools().flatMap((name) =>
+  /** @param pool '' for all pools. */
+  droppedTargets(pool = ''): readonly DroppedTarget[] {
+    return this.#poolsNamed(pool).flatMap((name) =>
       this.#jobs
         .get(name)!
         .pool.dropped()
@@ -210,17 +213,18 @@ export class ScrapeManager {
   }
 
   /** @param metric name of a family; '' = all. Leaves out targets without metadata. */
-  metadata(metric = ''): readonly TargetMetadata[] {
-    const out: TargetMetadata[] = []
+  *metadata(metric = ''): Iterable<TargetMetadata> {
     for (const name of this.scrapePools()) {
       for (const scrape of this.#jobs.get(name)!.pool.active()) {
         const entries = scrape.metadata()
         const wanted = metric === '' ? entries : entries.filter((entry) => entry.family === metric)
         if (wanted.length === 0) continue
-        out.push({ target: scrape.target.labels, entries: wanted.map(({ family, ...rest }) => ({ ...rest, metric: family })) })
+        yield {
+          target: scrape.target.labels,
+          entries: wanted.map(({ family, type, help, unit }) => ({ type, help, unit, metric: family })),
+        }
       }
     }
-    return out
   }
 
   /** The result of each relabelling rule of a pool for these labels. Throws NOT_FOUND. */
@@ -244,7 +248,12 @@ export class ScrapeManager {
       scrapeInterval: printDuration(target.intervalMs),
       scrapeTimeout: printDuration(target.timeoutMs),
       ...(pausedUntilMs > 0 && { pausedUntilMs }),
+      ...(scrape.isMoving() && { isMoving: true }),
     }
+  }
+
+  #poolsNamed(pool: string): readonly string[] {
+    return this.scrapePools().filter((name) => pool === '' || name === pool)
   }
 
   #job(pool: string): Job {
@@ -304,6 +313,7 @@ export class ScrapeManager {
 
   /** Updates all pools after this node has gained or lost targets. */
   #syncAll(): void {
+    this.#shareChanges++
     for (const name of this.#jobs.keys()) this.#sync(name)
   }
 

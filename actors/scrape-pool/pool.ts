@@ -6,7 +6,7 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import { labelOfInterval } from '../../src/scrape/metrics.ts'
 import { TargetScrape, type JobSupplies, type ScrapeSupplies } from '../../src/scrape/target-scrape.ts'
-import { populateGroup, slotOffset, type Target, type TargetsOfGroup } from '../../src/scrape/target.ts'
+import { slotOffset, type Target } from '../../src/scrape/target.ts'
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -14,6 +14,7 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import type { Slots } from '../target/cycle.ts'
 import { target as targetMachine } from '../target/machine.ts'
 import type { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
+import { RelabelledGroup } from './relabelled-group.ts'
 
 type Member = {
   scrape: TargetScrape
@@ -31,6 +32,8 @@ export type SlotSupplies = Readonly<{
   seed: bigint
   /** Which targets this node owns in a hive. Null on a standalone server, which scrapes all of them. */
   share: WorkShare | null
+  /** How often `share` has reported a change. */
+  shareChanges: () => number
   /** The end of the pause of a target; 0 if it is not paused. */
   pausedUntilMs: (scrapePool: string, url: string) => number
 }>
@@ -49,10 +52,8 @@ export class ScrapePool {
   readonly #leaving = new Map<string, Member>()
   #groups: readonly TargetGroup[] = []
   /** The targets of each group under the present configuration. Discovery hands over the same object for a group until it changes. */
-  #populated = new WeakMap<TargetGroup, TargetsOfGroup>()
-  #dropped: Labels[] = []
-  #droppedCount = 0
-  #items: WorkItem[] = []
+  #populated = new WeakMap<TargetGroup, RelabelledGroup>()
+  #relabelled: readonly RelabelledGroup[] = []
   /** If not '', every scrape fails with this text. */
   #limitError = ''
   #dissolved = false
@@ -75,27 +76,27 @@ export class ScrapePool {
     const { options } = this.#job
     const startMs = clock.monotonicMs()
     this.#groups = groups
-    this.#dropped = []
-    this.#droppedCount = 0
     for (const member of this.#active.values()) member.present = false
-    const populated = groups.map((group) => this.#populate(group))
-    const targets = populated.reduce((sum, found) => sum + found.targets.length, 0)
-    const { share, steps } = this.#slotting
+    const { share, shareChanges, steps } = this.#slotting
+    const isOwn = (item: WorkItem): boolean => share?.isOwn(item) !== false
+    const handOver = (target: Target): void => this.#handOver(target)
+    this.#relabelled = groups.map((group) => {
+      const relabelled = this.#populate(group)
+      // At once, so that the targets of other nodes are garbage while it is still cheap to collect
+      if (share !== null) relabelled.divide(shareChanges(), isOwn, handOver)
+      return relabelled
+    })
+    const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
     // In a hive, a target must have the same slot on all nodes, so the slot must not depend on what this node scrapes
     if (share === null) steps.set(this, targets / options.intervalMs)
-    this.#items = []
-    for (const found of populated) {
-      metrics.syncFailed.labels(options.jobName).inc(found.problems.length)
-      for (const labels of found.dropped) this.#drop(labels)
-      for (const each of found.targets) {
-        // Without any labels, the target's series could not be told apart from those of other targets.
-        if (each.labels.length === 0) this.#drop(each.discovered)
-        else if (share === null) this.#keep(each)
-        else this.#share(each, share)
-      }
+    let problems = 0
+    for (const group of this.#relabelled) {
+      problems += group.problems.length
+      for (const target of group.own) this.#keep(target)
     }
+    if (groups.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
-    this.#applyTargetLimit()
+    this.#applyTargetLimit(share === null ? this.#active.size : targets)
     const seconds = (clock.monotonicMs() - startMs) / 1000
     metrics.poolTargets.labels(options.jobName).set(this.#active.size)
     metrics.poolSymbols.labels(options.jobName).set(0) // labels are stored as bytes, without a table of symbols
@@ -104,11 +105,11 @@ export class ScrapePool {
     metrics.poolSyncs.labels(options.jobName).inc()
   }
 
-  #populate(group: TargetGroup): TargetsOfGroup {
+  #populate(group: TargetGroup): RelabelledGroup {
     const known = this.#populated.get(group)
     if (known !== undefined) return known
-    const { options, relabeling, logger } = this.#job
-    const found = populateGroup(options, relabeling, group)
+    const { options, logger } = this.#job
+    const found = new RelabelledGroup(this.#job, group, this.#slotting.share !== null)
     this.#populated.set(group, found)
     for (const problem of found.problems) logger.error({ scrape_pool: options.jobName, err: problem }, 'Creating target failed')
     return found
@@ -160,7 +161,7 @@ export class ScrapePool {
 
   /** In a hive: all targets, including those that other nodes scrape. */
   get items(): readonly WorkItem[] {
-    return this.#items
+    return this.#relabelled.flatMap(({ items }) => items)
   }
 
   /** Targets that this node scrapes, sorted by URL. */
@@ -188,24 +189,14 @@ export class ScrapePool {
 
   /** Discovered labels of dropped targets, limited by `keep_dropped_targets`. */
   dropped(): readonly Labels[] {
-    return this.#dropped
+    const { keepDroppedTargets } = this.#job.options
+    const kept: Labels[] = []
+    for (const group of this.#relabelled) for (const labels of group.dropped()) if (kept.push(labels) === keepDroppedTargets) return kept
+    return kept
   }
 
   get droppedCount(): number {
-    return this.#droppedCount
-  }
-
-  #drop(discovered: Labels): void {
-    const { keepDroppedTargets } = this.#job.options
-    this.#droppedCount++
-    if (keepDroppedTargets === 0 || this.#dropped.length < keepDroppedTargets) this.#dropped.push(discovered)
-  }
-
-  #share(target: Target, share: WorkShare): void {
-    const item = targetItem(this.#job.options.jobName, target)
-    this.#items.push(item)
-    if (share.isOwn(item)) this.#keep(target)
-    else this.#handOver(target)
+    return this.#relabelled.reduce((sum, { droppedCount }) => sum + droppedCount, 0)
   }
 
   /** Stops scraping a target that another node has taken over. The series continue there, so they are not marked stale. */
@@ -264,7 +255,8 @@ export class ScrapePool {
       end: (timeMs: number) => member.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
-    const item = (): WorkItem => targetItem(this.#job.options.jobName, target)
+    let known: WorkItem | undefined
+    const item = (): WorkItem => (known ??= targetItem(this.#job.options.jobName, target))
     if (share !== null) scrape.isMoving = () => share.isMoving?.(item()) === true
     const actor = this.#runtime.start({
       id: target.url,
@@ -315,9 +307,8 @@ export class ScrapePool {
     void member.actor.stop(0)
   }
 
-  #applyTargetLimit(): void {
+  #applyTargetLimit(count: number): void {
     const { targetLimit } = this.#job.options
-    const count = this.#slotting.share === null ? this.#active.size : this.#items.length
     let error = ''
     if (targetLimit > 0 && count > targetLimit) {
       this.#supplies.metrics.exceededTargetLimit.inc()

@@ -45,6 +45,11 @@ export type Assignment = Readonly<{ slots: readonly NodeId[]; candidates: readon
 
 /** All nodes with the same assignment get the same result, even if their versions of the item differ. 0 if no candidate has the item. */
 export function ownerOf({ slots, candidates }: Assignment, { keyHash, nameHash, job }: WorkItem): NodeId {
+  // The usual case, without allocations: every node decides this for every target of the hive
+  if (candidates.every(isUnrestricted)) {
+    const assigned = slots[keyHash % slots.length]!
+    if (candidates.some(({ number }) => number === assigned)) return assigned
+  }
   const having = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.has(nameHash))
   const discovering = having.filter(({ failingJobs }) => !failingJobs.includes(job))
   // If discovery fails everywhere, each node continues with the targets that it knows
@@ -53,4 +58,8 @@ export function ownerOf({ slots, candidates }: Assignment, { keyHash, nameHash, 
   const keys = nameHash === null ? [] : having.map(({ inventory }) => inventory?.get(nameHash))
   const slot = (keys.find((key) => typeof key === 'number') ?? keyHash) % slots.length
   return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
+}
+
+function isUnrestricted({ inventory, failingJobs }: Candidate): boolean {
+  return inventory === null && failingJobs.length === 0
 }

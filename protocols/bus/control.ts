@@ -11,7 +11,10 @@ import type {
   DroppedTarget,
   RelabelStep,
   RuleGroupStatus,
+  TargetCount,
+  TargetFilter,
   TargetMetadata,
+  TargetSelection,
 } from './status.ts'
 import type { ReplicaStatus } from '../http/cluster-responses.ts'
 import type { HistoryWork } from '../http/history-responses.ts'
@@ -54,8 +57,11 @@ export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): string {
 
 /** What status pages ask every node, and orders to its actors. Each node answers about its own share. */
 export const channels = {
-  activeTargets: channel<null, readonly ActiveTarget[]>('scrape.active'),
-  droppedTargets: channel<null, readonly DroppedTarget[]>('scrape.dropped'),
+  /** Nodes of release 0.1 ignore the selection. */
+  activeTargets: channel<TargetSelection | null, readonly ActiveTarget[]>('scrape.active'),
+  targetCounts: channel<TargetFilter, readonly TargetCount[]>('scrape.counts'),
+  /** Those of one pool; '' = all. */
+  droppedTargets: channel<string, readonly DroppedTarget[]>('scrape.dropped'),
   /** Dropped targets by scrape pool, including those that are not kept for display. */
   droppedCounts: channel<null, Readonly<Record<string, number>>>('scrape.dropped-counts'),
   scrapePools: channel<null, readonly string[]>('scrape.pools'),
@@ -64,6 +70,8 @@ export const channels = {
   relabelSteps: channel<Readonly<{ pool: string; labels: Labels }>, readonly RelabelStep[]>('scrape.relabel-steps'),
   /** Metadata of one metric; '' = all. */
   metadata: channel<string, readonly TargetMetadata[]>('scrape.metadata'),
+  /** The same, but each entry only once for each job. */
+  jobMetadata: channel<string, readonly TargetMetadata[]>('scrape.job-metadata'),
   ruleGroups: channel<null, readonly RuleGroupStatus[]>('rules.groups'),
   alertmanagers: channel<null, AlertmanagerUrls>('notifier.alertmanagers'),
   /** Scrapes targets now. Answers with their new status after that; with an empty list if the node has none of them. */

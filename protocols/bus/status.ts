@@ -1,6 +1,7 @@
 // What status pages show of targets, rules and alerts: plain data, as nodes answer it over the Bus.
 // Times and durations in ms; time 0 = never or not set.
 import type { Labels } from '../../src/model/labels.ts'
+import type { Matcher } from '../../src/model/matcher.ts'
 import type { Metadata, MetricType } from '../../src/model/metadata.ts'
 
 export type TargetHealth = 'up' | 'down' | 'unknown'
@@ -19,6 +20,32 @@ export type ActiveTarget = Readonly<{
   scrapeTimeout: string
   /** The end of a pause; undefined if the target is not paused. */
   pausedUntilMs?: number
+  /** Set while another node of a hive may scrape the target too. */
+  isMoving?: boolean
+}>
+export type TargetFilter = Readonly<{
+  /** Default and '': all pools. */
+  pool?: string
+  /** Words that must all be in the target's pool, URL, label values or error; with `searchesDiscovery`, in its pool or any `name=value`. */
+  search?: string
+  searchesDiscovery?: boolean
+  /** Matchers that restrict a tenant's request. */
+  scope?: readonly Matcher[]
+}>
+export type TargetSelection = TargetFilter &
+  Readonly<{
+    /** Default and empty: all states. */
+    health?: readonly string[]
+    /** Only these pools, each with at most this number of targets. */
+    limits?: readonly (readonly [pool: string, limit: number])[]
+  }>
+/** `reason`: the error without addresses; '' unless the targets are down. `moving` identifies a single target that is moving. */
+export type TargetCount = Readonly<{
+  scrapePool: string
+  health: TargetHealth
+  reason: string
+  count: number
+  moving?: Readonly<{ key: string; lastScrapeMs: number }>
 }>
 export type DroppedTarget = Readonly<{ scrapePool: string; discoveredLabels: Labels }>
 /** `rule`: the relabel rule in the form of the configuration, as JSON. */

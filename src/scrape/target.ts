@@ -110,19 +110,12 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
   }
 }
 
-export type TargetsOfGroup = Readonly<{ targets: readonly Target[]; dropped: readonly Labels[]; problems: readonly string[] }>
-
-export function populateGroup(options: ScrapeOptions, relabeling: Relabeling, group: TargetGroup): TargetsOfGroup {
-  const targets: Target[] = []
-  const dropped: Labels[] = []
-  const problems: string[] = []
-  group.targets.forEach((own, i) => {
+/** For each target of a group, the result of `populateTarget`. Problems name their target. */
+export function populateGroup(options: ScrapeOptions, relabeling: Relabeling, group: TargetGroup): Populated[] {
+  return group.targets.map((own, i) => {
     const populated = populateTarget(options, relabeling, own, group.labels)
-    if ('target' in populated) targets.push(populated.target)
-    else if ('dropped' in populated) dropped.push(populated.dropped)
-    else problems.push(`instance ${i} in group ${group.source}: ${populated.problem}`)
+    return 'problem' in populated ? { problem: `instance ${i} in group ${group.source}: ${populated.problem}` } : populated
   })
-  return { targets, dropped, problems }
 }
 
 function parseLabelDuration(labels: Labels, name: string, what: string): number | string {

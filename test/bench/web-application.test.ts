@@ -9,6 +9,7 @@ import { chromium, type Browser, type Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ActiveTarget } from '../../protocols/bus/status.ts'
 import { targetsOverview } from '../../src/api/prometheus/target-overview.ts'
+import { countTargets, selectTargets } from '../../src/api/prometheus/target-selection.ts'
 import { buildUi } from '../../src/cli/build/ui.ts'
 import { dashboardOf } from '../../src/dashboards/dashboard.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
@@ -53,7 +54,7 @@ const answer = (data: unknown): string => JSON.stringify({ status: 'success', da
 const series = (count: number, more: (i: number) => object): object[] =>
   Array.from({ length: count }, (_, i) => ({ metric: { __name__: 'm', instance: `host-${i}`, job: 'app' }, ...more(i) }))
 
-function hundredThousandTargets(): string {
+async function hundredThousandTargets(): Promise<string> {
   const targets = Array.from({ length: 100_000 }, (_, i): ActiveTarget => ({
     scrapePool: `pool-${i % 20}`,
     scrapeUrl: `http://host-${i}/metrics`,
@@ -66,7 +67,8 @@ function hundredThousandTargets(): string {
     scrapeInterval: '15s',
     scrapeTimeout: '10s',
   }))
-  return answer(targetsOverview(targets, { pool: '', health: [], search: '' }))
+  const source = { active: async (one) => selectTargets(targets, one), counts: async (one) => countTargets(targets, one) }
+  return answer(await targetsOverview(source, {}))
 }
 
 /** A dashboard of the usual kinds of panels, three beside each other. */
@@ -96,7 +98,7 @@ function fewSeries(parameters: URLSearchParams): string {
 
 const skipped = missing || (isBench || process.env['LONG'] === '1' ? '' : 'skipped unless LONG=1: it measures time')
 
-describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${skipped})`}`, () => {
+describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${skipped})`}`, async () => {
   let browser: Browser
   let server: Server
   let url = ''
@@ -112,7 +114,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
       result: series(100, (i) => ({ values: Array.from({ length: 1000 }, (_, step) => [end - 3600 + step * 3.6, String(i + Math.sin(step / 50))]) })), // prettier-ignore
     }),
     '/api/v1/query': answer({ resultType: 'vector', result: series(10_000, (i) => ({ value: [end, String(i)] })) }),
-    '/api/v1/targets/overview': hundredThousandTargets(),
+    '/api/v1/targets/overview': await hundredThousandTargets(),
     '/api/v1/notifications': answer([]),
     '/api/promhive/alert_counts': answer({ firing: 3, pending: 1, severities: { page: 3 }, targetsDown: 2, nodesSilent: 0 }),
     '/api/v1/status/flags': answer({}),

@@ -1,4 +1,5 @@
 // A backend for the HTTP edge that answers from constants and remembers what it was asked.
+import { countTargets, selectTargets } from '../../src/api/prometheus/target-selection.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
@@ -183,33 +184,40 @@ export class FakeBackend implements ApiBackend {
       (await this.targets.active()).filter((one) => one.scrapePool === scrapePool && (scrapeUrl === '' || one.scrapeUrl === scrapeUrl)),
     pause: async (address, forMs) =>
       (await this.targets.scrapeNow(address)).map((one) => (forMs > 0 ? { ...one, pausedUntilMs: 1_767_361_000_000 + forMs } : one)),
-    active: async () => [
-      {
-        scrapePool: 'node',
-        discoveredLabels: labelsFromObject({ __address__: 'localhost:9100' }),
-        labels: labelsFromObject({ instance: 'localhost:9100', job: 'node' }),
-        scrapeUrl: 'http://localhost:9100/metrics',
-        lastError: '',
-        lastScrapeMs: 1_767_361_000_200,
-        lastScrapeDurationMs: 6.576866,
-        health: 'up',
-        scrapeInterval: '15s',
-        scrapeTimeout: '10s',
-      },
-      {
-        scrapePool: 'alertmanager',
-        discoveredLabels: labelsFromObject({ __address__: 'other:9093' }),
-        labels: labelsFromObject({ instance: 'other:9093', job: 'alertmanager' }),
-        scrapeUrl: 'http://other:9093/metrics',
-        lastError: 'connection refused',
-        lastScrapeMs: 0,
-        lastScrapeDurationMs: 0,
-        health: 'down',
-        scrapeInterval: '15s',
-        scrapeTimeout: '10s',
-      },
-    ],
-    dropped: async () => [{ scrapePool: 'node', discoveredLabels: labelsFromObject({ __address__: 'gone:1' }) }],
+    counts: async (filter) => countTargets(await this.targets.active(), filter),
+    jobMetadata: (metric) => this.targets.metadata(metric),
+    active: async (selection = {}) =>
+      selectTargets(
+        [
+          {
+            scrapePool: 'node',
+            discoveredLabels: labelsFromObject({ __address__: 'localhost:9100' }),
+            labels: labelsFromObject({ instance: 'localhost:9100', job: 'node' }),
+            scrapeUrl: 'http://localhost:9100/metrics',
+            lastError: '',
+            lastScrapeMs: 1_767_361_000_200,
+            lastScrapeDurationMs: 6.576866,
+            health: 'up',
+            scrapeInterval: '15s',
+            scrapeTimeout: '10s',
+          },
+          {
+            scrapePool: 'alertmanager',
+            discoveredLabels: labelsFromObject({ __address__: 'other:9093' }),
+            labels: labelsFromObject({ instance: 'other:9093', job: 'alertmanager' }),
+            scrapeUrl: 'http://other:9093/metrics',
+            lastError: 'connection refused',
+            lastScrapeMs: 0,
+            lastScrapeDurationMs: 0,
+            health: 'down',
+            scrapeInterval: '15s',
+            scrapeTimeout: '10s',
+          },
+        ],
+        selection,
+      ),
+    dropped: async (pool = '') =>
+      ['', 'node'].includes(pool) ? [{ scrapePool: 'node', discoveredLabels: labelsFromObject({ __address__: 'gone:1' }) }] : [],
     droppedCounts: async () => ({ alertmanager: 0, node: 1 }),
     scrapePools: async () => ['node', 'alertmanager'],
     scrapePoolConfig: (pool) => {

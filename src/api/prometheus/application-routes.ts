@@ -35,7 +35,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       forTenants: true,
       api: true,
       handler: async () => {
-        const targetsDown = (await targets.active()).reduce((sum, { health }) => sum + Number(health === 'down'), 0)
+        const targetsDown = (await targets.counts({})).reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
         const nodesSilent = cluster?.status().nodes.filter(({ state, alive }) => state !== 'left' && !alive).length ?? 0
         const counts = { firing: 0, pending: 0 }
         const severities = new Map<string, number>()
@@ -61,7 +61,7 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
-      handler: async ({ form }) => success(discoveredCounts(await targets.active(), await targets.dropped(), form.first('search'))),
+      handler: async ({ form }) => success(await discoveredCounts(targets, form.first('search'))),
     },
     { methods: ['GET'], path: '/api/promhive/flag_defaults', right: 'read', api: true, handler: () => success(status.flagDefaults()) },
     {

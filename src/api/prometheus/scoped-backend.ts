@@ -73,15 +73,18 @@ function scopedSeries(series: SeriesBackend, scope: Scope): SeriesBackend {
 }
 
 function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () => Promise<readonly string[]>): TargetsBackend {
-  const active = async () => (await targets.active()).filter(({ labels }) => scope.includes(labels))
+  const counts: TargetsBackend['counts'] = (filter) => targets.counts({ ...filter, scope: scope.matchers })
+  const metadata = async (metric: string) => scopedMetadata(await targets.metadata(metric), scope, metricNames)
   return {
-    active,
+    active: (selection) => targets.active({ ...selection, scope: scope.matchers }),
+    counts,
     // Dropped targets and failures of discovery have no final labels that would tell whose they are.
     dropped: async () => [],
     droppedCounts: async () => ({}),
     discoveryTroubles: async () => [],
-    scrapePools: async () => [...new Set((await active()).map(({ scrapePool }) => scrapePool))],
-    metadata: async (metric) => scopedMetadata(await targets.metadata(metric), scope, metricNames),
+    scrapePools: async () => [...new Set((await counts({})).map(({ scrapePool }) => scrapePool))],
+    metadata,
+    jobMetadata: metadata,
     alertmanagers: () => targets.alertmanagers(),
     scrapePoolConfig: closed,
     relabelSteps: closed,

@@ -1,8 +1,8 @@
 // /api/v1/targets/overview: a summary of many targets: how many are up, why others are not, and the worst targets. For a hundred thousand
 // targets, the response of /api/v1/targets has 60 MB, and this one a few kilobytes.
 import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
-import { compareText, labelsToObject, type Labels } from '../../model/labels.ts'
-import type { ActiveTarget } from '../../../protocols/bus/status.ts'
+import { compareText, labelsToObject } from '../../model/labels.ts'
+import type { ActiveTarget, TargetCount, TargetFilter, TargetSelection } from '../../../protocols/bus/status.ts'
 import { timeText } from './time-text.ts'
 
 /** The maximum number of targets in a response, in total and per pool. Failing targets come first. */
@@ -10,63 +10,41 @@ const targetsMax = 1_000
 const ofPoolMax = 200
 const reasonsMax = 10
 
-export type TargetFilter = Readonly<{
-  /** '' for all pools. */
-  pool: string
-  /** Empty for all states. */
-  health: readonly string[]
-  /** Words that must all be in the target's pool, address, labels or error. */
-  search: string
-}>
+export interface TargetSource {
+  /** Sorted by pool and URL, unless the selection has limits. */
+  active(selection?: TargetSelection): Promise<readonly ActiveTarget[]>
+  /** Several entries may be of the same pool, health and reason. */
+  counts(filter: TargetFilter): Promise<readonly TargetCount[]>
+}
 
-export function targetsOverview(targets: readonly ActiveTarget[], { pool, health, search }: TargetFilter): TargetsOverview {
-  const words = search.toLowerCase().split(/\s+/).filter((word) => word !== '') // prettier-ignore
+export async function targetsOverview(source: TargetSource, { health = [], ...filter }: TargetSelection): Promise<TargetsOverview> {
   const counts = { up: 0, down: 0, unknown: 0 }
   const reasons = new Map<string, number>()
-  const pools = new Map<string, { up: number; down: number; unknown: number; targets: ActiveTarget[] }>()
-  for (const target of targets) {
-    if (pool !== '' && target.scrapePool !== pool) continue
-    if (words.length > 0) {
-      const text = textOf(target)
-      if (!words.every((word) => text.includes(word))) continue
-    }
-    counts[target.health]++
-    if (health.length > 0 && !health.includes(target.health)) continue
-    if (target.health === 'down') {
-      const reason = reasonOf(target.lastError)
-      reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
-    }
-    let own = pools.get(target.scrapePool)
-    if (own === undefined) pools.set(target.scrapePool, (own = { up: 0, down: 0, unknown: 0, targets: [] }))
-    own[target.health]++
-    own.targets.push(target)
+  const byPool = new Map<string, typeof counts>()
+  for (const { scrapePool, health: state, reason, count } of await source.counts(filter)) {
+    counts[state] += count
+    if (health.length > 0 && !health.includes(state)) continue
+    if (state === 'down') reasons.set(reason, (reasons.get(reason) ?? 0) + count)
+    if (!byPool.has(scrapePool)) byPool.set(scrapePool, { up: 0, down: 0, unknown: 0 })
+    byPool.get(scrapePool)![state] += count
   }
+  const pools = [...byPool].sort((a, b) => b[1].down - a[1].down || compareText(a[0], b[0]))
+  const limits: [pool: string, limit: number][] = []
   let left = targetsMax
+  for (const [name, { up, down, unknown }] of pools) {
+    const limit = Math.min(left, ofPoolMax, up + down + unknown)
+    if (limit > 0) limits.push([name, limit])
+    left -= limit
+  }
+  const shown = Map.groupBy(await source.active({ ...filter, health, limits }), ({ scrapePool }) => scrapePool)
   return {
     counts,
     reasons: [...reasons]
-      .sort((a, b) => b[1] - a[1])
+      .sort((a, b) => b[1] - a[1] || compareText(a[0], b[0]))
       .slice(0, reasonsMax)
       .map(([reason, count]) => ({ reason, count })),
-    pools: [...pools]
-      .sort((a, b) => b[1].down - a[1].down || compareText(a[0], b[0]))
-      .map(([name, { targets: all, ...own }]) => {
-        const shown = worst(all, own.down, Math.min(left, ofPoolMax))
-        left -= shown.length
-        return { name, ...own, targets: shown.map(targetData) }
-      }),
+    pools: pools.map(([name, own]) => ({ name, ...own, targets: (shown.get(name) ?? []).map(targetData) })),
   }
-}
-
-/** Failing targets, then the others; both keep their order. */
-function worst(targets: readonly ActiveTarget[], down: number, count: number): readonly ActiveTarget[] {
-  if (down === 0 || targets.length === down) return targets.slice(0, count)
-  const first = targets.filter(({ health }) => health === 'down').slice(0, count)
-  for (const target of targets) {
-    if (first.length >= count) break
-    if (target.health !== 'down') first.push(target)
-  }
-  return first
 }
 
 const targetData = ({ scrapeUrl, labels, lastError, lastScrapeMs, lastScrapeDurationMs, health }: ActiveTarget) => ({
@@ -77,14 +55,3 @@ const targetData = ({ scrapeUrl, labels, lastError, lastScrapeMs, lastScrapeDura
   lastScrapeDuration: lastScrapeDurationMs / 1000,
   health,
 })
-
-function textOf({ scrapePool, scrapeUrl, labels, lastError }: ActiveTarget): string {
-  return [scrapePool, scrapeUrl, ...valuesOf(labels), lastError].join(' ').toLowerCase()
-}
-
-const valuesOf = (labels: Labels): readonly string[] => labels.filter((_, i) => i % 2 === 1)
-
-/** Removes addresses from an error, so that equal failures of different targets have the same text. */
-function reasonOf(error: string): string {
-  return error.replace(/^Get "[^"]*": /, '').replace(/\b(\d{1,3}\.){3}\d{1,3}(:\d+)?\b|\[[0-9a-f:]+\](:\d+)?/g, '…') // prettier-ignore
-}

@@ -21,12 +21,12 @@ import { integer, listOf, mapOf, oneOfTexts, ref, text } from './openapi-schemas
 import { integerOf, invalidParameter } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
-import { targetsOverview } from './target-overview.ts'
+import { targetsOverview, type TargetSource } from './target-overview.ts'
 import { timeText } from './time-text.ts'
 
-export interface TargetsBackend {
-  active(): Promise<readonly ActiveTarget[]>
-  dropped(): Promise<readonly DroppedTarget[]>
+export interface TargetsBackend extends TargetSource {
+  /** @param pool default and '': all pools. */
+  dropped(pool?: string): Promise<readonly DroppedTarget[]>
   /** The number of dropped targets by scrape pool, including those that are not kept for display. */
   droppedCounts(): Promise<Readonly<Record<string, number>>>
   scrapePools(): Promise<readonly string[]>
@@ -37,6 +37,8 @@ export interface TargetsBackend {
   relabelSteps(pool: string, labels: Labels): Promise<readonly RelabelStep[]>
   /** The metadata of each target, sorted by target. `metric` is '' for all metrics. */
   metadata(metric: string): Promise<readonly TargetMetadata[]>
+  /** The same without most repetitions: of the labels of a target, only `job` is sure to be there. */
+  jobMetadata(metric: string): Promise<readonly TargetMetadata[]>
   alertmanagers(): Promise<AlertmanagerUrls>
   /** Scrapes targets now, on the nodes that are responsible for them, and returns the results. */
   scrapeNow(address: TargetAddress): Promise<readonly ActiveTarget[]>
@@ -72,7 +74,7 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
       const perMetric = countOf(form, 'limit_per_metric')
       const metric = form.first('metric')
       const byMetric = new Map<string, Map<string, MetadataData[string][number]>>()
-      for (const { entries } of await targets.metadata(metric)) {
+      for (const { entries } of await targets.jobMetadata(metric)) {
         for (const { metric: name, type, help, unit } of entries) {
           let known = byMetric.get(name)
           if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue
@@ -146,14 +148,13 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         const pool = form.first('scrapePool')
         const state = form.first('state').toLowerCase()
         const any = state === '' || state === 'any'
-        const wanted = (target: { scrapePool: string }): boolean => pool === '' || target.scrapePool === pool
-        const active = any || state === 'active' ? (await targets.active()).filter(wanted) : []
-        const dropped = any || state === 'dropped' ? (await targets.dropped()).filter(wanted) : []
+        const active = any || state === 'active' ? await targets.active({ pool }) : []
+        const dropped = any || state === 'dropped' ? await targets.dropped(pool) : []
         const byPool = (a: { scrapePool: string }, b: { scrapePool: string }): number => compareText(a.scrapePool, b.scrapePool)
         const data: TargetsData = {
-          activeTargets: active.sort(byPool).map((target) => targetData(target, options)),
+          activeTargets: active.toSorted(byPool).map((target) => targetData(target, options)),
           droppedTargets: dropped
-            .sort(byPool)
+            .toSorted(byPool)
             .map((target) => ({ discoveredLabels: labelsToObject(target.discoveredLabels), scrapePool: target.scrapePool })),
           droppedTargetCounts: any || state === 'dropped' ? await targets.droppedCounts() : null,
         }
@@ -178,7 +179,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
       },
       handler: async ({ form }) =>
         success(
-          targetsOverview(await targets.active(), {
+          await targetsOverview(targets, {
             pool: form.first('scrapePool'),
             health: form.all('health'),
             search: form.first('search'),

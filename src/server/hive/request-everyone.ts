@@ -1,24 +1,28 @@
 // Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes.
 // Answers are divided into messages that are small enough for the NATS servers.
+import { targetKey } from '../../api/prometheus/target-selection.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { compareText, labelsKey } from '../../model/labels.ts'
+import { compareText } from '../../model/labels.ts'
 import type { Bus, BusMessage } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
-import type { ActiveTarget, RuleGroupStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
+import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
+import type { ActiveTarget, RuleGroupStatus, TargetCount, TargetMetadata } from '../../../protocols/bus/status.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 
 /** Asks only this node. */
 export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; request: RequestOwn; logger: Logger }>
 
-const itemsInPiece = 200
+/** Well below the default `max_payload` of NATS, 1 MiB. The metadata of one target can take tens of kilobytes. */
+const pieceBytesMax = 128 << 10
 
 /** Merges the responses of all nodes. */
 type Combine = (responses: readonly (readonly unknown[])[]) => readonly unknown[]
 const together: Readonly<Record<string, Combine>> = {
   [channels.activeTargets.name]: targetsOfAll,
+  [channels.targetCounts.name]: countsOfAll,
   [channels.scrapeNow.name]: targetsOfAll,
   [channels.ruleGroups.name]: groupsOfAll,
   [channels.evaluateNow.name]: groupsOfAll,
@@ -26,17 +30,27 @@ const together: Readonly<Record<string, Combine>> = {
   [channels.pauseGroup.name]: groupsOfAll,
   [channels.pauses.name]: (responses) => responses.flat(),
   [channels.metadata.name]: (responses) => (responses as TargetMetadata[][]).flat(),
+  [channels.jobMetadata.name]: (responses) => responses.flat(),
   [channels.shardReplicas.name]: (responses) => responses.flat(),
   [channels.historyWork.name]: (responses) => responses.flat(),
 }
 
 /** While a target moves to another node, two nodes have it: the most recent scrape is used. */
 function targetsOfAll(responses: Parameters<Combine>[0]): ActiveTarget[] {
-  return newest(
-    (responses as ActiveTarget[][]).flat(),
-    ({ scrapePool, scrapeUrl, labels }) => `${scrapePool}\xff${scrapeUrl}\xff${labelsKey(labels)}`,
-    ({ lastScrapeMs }) => lastScrapeMs,
-  ).sort((a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl))
+  return newest((responses as ActiveTarget[][]).flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs).sort(
+    (a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl),
+  )
+}
+
+function countsOfAll(responses: Parameters<Combine>[0]): TargetCount[] {
+  const { true: sums = [], false: single = [] } = Object.groupBy((responses as TargetCount[][]).flat(), ({ moving }) => String(!moving))
+  return sums.concat(
+    newest(
+      single,
+      ({ moving }) => moving!.key,
+      ({ moving }) => moving!.lastScrapeMs,
+    ),
+  )
 }
 
 function groupsOfAll(responses: Parameters<Combine>[0]): RuleGroupStatus[] {
@@ -73,6 +87,22 @@ function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (ite
   return [...found.values()]
 }
 
+function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
+  let piece: unknown[] = []
+  let bytes = 0
+  for (const item of items) {
+    const { length } = encodePeerMessage(item)
+    if (piece.length > 0 && bytes + length > pieceBytesMax) {
+      yield piece
+      piece = []
+      bytes = 0
+    }
+    piece.push(item)
+    bytes += length
+  }
+  if (piece.length > 0) yield piece
+}
+
 /**
  * Answers the requests of other nodes, and returns a function that asks all nodes if a request concerns their common work. If a live node
  * does not answer, this is logged, and its part is missing.
@@ -89,8 +119,9 @@ export function requestEveryone({
       bus.subscribe(statusSubject(membership.number, channel.name), ({ body }, reply) => {
         const respond = async (): Promise<void> => {
           const items = (await request(channel as Channel<unknown, readonly unknown[]>, body)) as readonly unknown[]
-          for (let i = 0; i < items.length && reply.wanted; i += itemsInPiece) {
-            reply.send({ body: items.slice(i, i + itemsInPiece) })
+          for (const piece of piecesOf(items)) {
+            if (!reply.wanted) break
+            reply.send({ body: piece })
             await reply.room()
           }
           reply.end()

@@ -27,6 +27,7 @@ import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.t
 import { apiBuildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { featureList } from './feature-list.ts'
+import { countTargets, selectTargets } from '../../api/prometheus/target-selection.ts'
 import { labelledQueries, labelledSeries } from './labelled-backend.ts'
 import { queryLanguage } from './language.ts'
 import { userAssets, webApplication } from '../assets.ts'
@@ -55,6 +56,8 @@ export type BackendDependencies = Readonly<{
   metrics: MetricsRegistry
   appender: Appender
   takesReplicaTags: () => boolean
+  /** Whether all nodes can send counts of their targets, and metadata by job. */
+  allCountTargets: () => boolean
   startTimeMs: number
   state: () => 'starting' | 'ready' | 'stopping'
   reload: () => Promise<void>
@@ -134,7 +137,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       const everything = { matchers: matchers.length === 0 ? [] : [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
       return (await series().labelValues(label, everything, new Cancel())).values
     },
-    metadata: () => deps.request(channels.metadata, ''),
+    metadata: () => targetsBackend(deps).jobMetadata(''),
   })
   const external = {
     labels: (): Labels => deps.loaded().config.global.externalLabels,
@@ -216,10 +219,13 @@ function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: 
   return { ...what, untilMs: orderedMs + forMs, orderedMs }
 }
 
-function targetsBackend({ request, loaded, clock }: BackendDependencies): TargetsBackend {
+function targetsBackend({ request, loaded, clock, allCountTargets }: BackendDependencies): TargetsBackend {
   return {
-    active: () => request(channels.activeTargets, null),
-    dropped: () => request(channels.droppedTargets, null),
+    // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
+    active: async (selection = {}) => selectTargets(await request(channels.activeTargets, selection), selection),
+    counts: async (filter) =>
+      allCountTargets() ? request(channels.targetCounts, filter) : countTargets(await request(channels.activeTargets, null), filter),
+    dropped: (pool = '') => request(channels.droppedTargets, pool),
     droppedCounts: () => request(channels.droppedCounts, null),
     scrapePools: () => request(channels.scrapePools, null),
     discoveryTroubles: () => request(channels.discoveryTroubles, null),
@@ -231,6 +237,7 @@ function targetsBackend({ request, loaded, clock }: BackendDependencies): Target
     },
     relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
     metadata: (metric) => request(channels.metadata, metric),
+    jobMetadata: (metric) => request(allCountTargets() ? channels.jobMetadata : channels.metadata, metric),
     alertmanagers: () => request(channels.alertmanagers, null),
     scrapeNow: (address) => request(channels.scrapeNow, address),
     pause: (address, forMs) =>

@@ -6,14 +6,14 @@ import type { KubernetesRole } from '../../discovery/kubernetes/section.ts'
 import { labelPairs, type Labels } from '../../model/labels.ts'
 import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
 
-type Source = Pick<TargetsBackend, 'active' | 'dropped' | 'droppedCounts' | 'discoveryTroubles' | 'relabelSteps'>
+type Source = Pick<TargetsBackend, 'counts' | 'dropped' | 'droppedCounts' | 'discoveryTroubles' | 'relabelSteps'>
 
 /** Limits of dropped targets whose relabelling is analysed: for one scrape pool, and in total. The page asks every few seconds. */
 const lookedAtMax = { pool: 50, all: 2_000 }
 
 export async function withTargets(status: MonitorsStatus, jobs: readonly ScrapeJob[], source: Source): Promise<MonitorsStatus> {
   const counts = new Map<string, number>()
-  for (const { scrapePool } of await source.active()) counts.set(scrapePool, (counts.get(scrapePool) ?? 0) + 1)
+  for (const { scrapePool, count } of await source.counts({})) counts.set(scrapePool, (counts.get(scrapePool) ?? 0) + count)
   const targetsOf = ({ scrapePools }: MonitorStatus): number => scrapePools.reduce((sum, pool) => sum + (counts.get(pool) ?? 0), 0)
   const isEmpty = (resource: MonitorStatus): boolean =>
     resource.state === 'used' && resource.scrapePools.length > 0 && targetsOf(resource) === 0

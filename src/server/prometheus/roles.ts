@@ -3,6 +3,7 @@
 //
 //   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
+import { countTargets, metadataOfJobs, selectTargets } from '../../api/prometheus/target-selection.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RelabelRule } from '../../relabel/rule.ts'
@@ -125,8 +126,9 @@ export class Roles {
     control.handle(assignJobs, (jobs) => (scrapes.applyConfig(jobs), null))
     control.handle(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
     control.handle(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
-    control.handle(channels.activeTargets, () => scrapes.activeTargets())
-    control.handle(channels.droppedTargets, () => scrapes.droppedTargets())
+    control.handle(channels.activeTargets, (wanted) => selectTargets(scrapes.activeTargets(wanted?.pool), wanted ?? {}))
+    control.handle(channels.targetCounts, (filter) => countTargets(scrapes.activeTargets(filter.pool), filter))
+    control.handle(channels.droppedTargets, (pool) => scrapes.droppedTargets(pool))
     control.handle(channels.droppedCounts, () => scrapes.droppedCounts())
     control.handle(channels.scrapePools, () => scrapes.scrapePools())
     control.handle(channels.discoveryTroubles, () => [
@@ -134,7 +136,8 @@ export class Roles {
       ...this.#notifyDiscovery.troubles().map((trouble) => ({ of: 'notify' as const, ...trouble })),
     ])
     control.handle(channels.relabelSteps, ({ pool, labels }) => scrapes.relabelSteps(pool, labels))
-    control.handle(channels.metadata, (metric) => scrapes.metadata(metric))
+    control.handle(channels.metadata, (metric) => [...scrapes.metadata(metric)])
+    control.handle(channels.jobMetadata, (metric) => metadataOfJobs(scrapes.metadata(metric)))
     control.handle(channels.ruleGroups, () => rules.groups())
     control.handle(channels.alertmanagers, () => notifier.alertmanagers())
     control.handle(channels.scrapeNow, (address) => scrapes.scrapeNow(address))

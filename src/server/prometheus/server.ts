@@ -396,6 +396,7 @@ export class Server {
       metrics: this.#metrics,
       appender: this.#appender,
       takesReplicaTags: () => member === null || allRead(member.hive.membership.table, recordFormats.replicaTags),
+      allCountTargets: () => member === null || allRead(member.hive.membership.table, recordFormats.targetCounts),
       startTimeMs: this.#startTimeMs,
       state: () => this.#state,
       reload: () => this.reload(),

@@ -1,11 +1,13 @@
 // The search of /service-discovery: pools without a target that fits are not shown.
 import { expect, it } from 'vitest'
 import { discoveredCounts } from '../../../src/api/prometheus/discovered-counts.ts'
+import { countTargets } from '../../../src/api/prometheus/target-selection.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 
 const target = (scrapePool, discovered, labels = {}) => ({ scrapePool, discoveredLabels: labelsFromObject(discovered), labels: labelsFromObject(labels) }) // prettier-ignore
 const active = [target('node', { __address__: 'a:1' }, { zone: 'north' }), target('app', { __address__: 'b:1' })]
 const dropped = [target('app', { __address__: 'A:2', __meta_kind: 'pod' })]
+const source = { counts: async (filter) => countTargets(active, filter), dropped: async () => dropped }
 
 it.each([
   ['', { node: { kept: 1, dropped: 0 }, app: { kept: 1, dropped: 1 } }],
@@ -13,4 +15,4 @@ it.each([
   ['  zone=North  ', { node: { kept: 1, dropped: 0 } }],
   ['app pod', { app: { kept: 0, dropped: 1 } }],
   ['nothing', {}],
-])('%j is found in %o', (search, counts) => expect(discoveredCounts(active, dropped, search)).toEqual(counts))
+])('%j is found in %o', async (search, counts) => expect(await discoveredCounts(source, search)).toEqual(counts))

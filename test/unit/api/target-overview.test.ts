@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { targetsOverview } from '../../../src/api/prometheus/target-overview.ts'
+import { countTargets, metadataOfJobs, selectTargets } from '../../../src/api/prometheus/target-selection.ts'
 
 const target = (scrapePool, i, health, lastError = '') => ({
   scrapePool,
@@ -15,28 +16,43 @@ const target = (scrapePool, i, health, lastError = '') => ({
 })
 const refused = (i) => `Get "http://10.0.0.${i}:${i}/metrics": dial tcp 10.0.0.${i}:${i}: connect: connection refused`
 const all = { pool: '', health: [], search: '' }
+const overviewOf = (targets, selection) =>
+  targetsOverview({ active: async (one) => selectTargets(targets, one), counts: async (one) => countTargets(targets, one) }, selection)
 
-it('groups failures by reason, and begins with the pool that has the most', () => {
+it('groups failures by reason, and begins with the pool that has the most', async () => {
   const targets = [target('a', 1, 'up'), target('b', 2, 'up'), target('b', 3, 'down', refused(3)), target('b', 4, 'down', refused(4))]
-  const { counts, reasons, pools } = targetsOverview(targets, all)
+  const { counts, reasons, pools } = await overviewOf(targets, all)
   expect(counts).toEqual({ up: 2, down: 2, unknown: 0 })
   expect(reasons).toEqual([{ reason: 'dial tcp …: connect: connection refused', count: 2 }])
   expect(pools.map(({ name, up, down }) => [name, up, down])).toEqual([['b', 1, 2], ['a', 1, 0]]) // prettier-ignore
   expect(pools[0].targets.map(({ labels }) => labels.instance)).toEqual(['host-3', 'host-4', 'host-2'])
 })
 
-it('filters by pool, health and words; counts stay those of all states', () => {
+it('filters by pool, health and words; counts stay those of all states', async () => {
   const targets = [target('a', 1, 'up'), target('a', 12, 'down', 'Timeout'), target('b', 13, 'up')]
-  const found = targetsOverview(targets, { pool: 'a', health: ['down'], search: 'HOST-1 time' })
+  const found = await overviewOf(targets, { pool: 'a', health: ['down'], search: 'HOST-1 time' })
   expect(found.counts).toEqual({ up: 0, down: 1, unknown: 0 })
-  expect(targetsOverview(targets, { ...all, health: ['down'] }).counts).toEqual({ up: 2, down: 1, unknown: 0 })
+  expect((await overviewOf(targets, { ...all, health: ['down'] })).counts).toEqual({ up: 2, down: 1, unknown: 0 })
   expect(found.pools.map(({ targets: shown }) => shown.length)).toEqual([1])
 })
 
-it('answers for 100,000 targets with a thousand of them', () => {
+it('answers for 100,000 targets with a thousand of them', async () => {
   const targets = Array.from({ length: 100_000 }, (_, i) => target(`pool-${i % 20}`, i, i === 99_999 ? 'down' : 'up'))
-  const { counts, pools } = targetsOverview(targets, { ...all, search: 'host' })
+  const { counts, pools } = await overviewOf(targets, { ...all, search: 'host' })
   expect(counts).toEqual({ up: 99_999, down: 1, unknown: 0 })
   expect(pools[0].targets[0].labels.instance).toBe('host-99999')
   expect(pools.flatMap((pool) => pool.targets)).toHaveLength(1000)
+})
+
+it("counts and lists only the targets in a tenant's scope", async () => {
+  const scope = [{ name: 'job', kind: '=', value: 'b' }]
+  const { counts, pools } = await overviewOf([target('a', 1, 'up'), target('b', 2, 'up')], { scope })
+  expect([counts.up, pools.map(({ name, targets }) => [name, targets.length])]).toEqual([1, [['b', 1]]])
+})
+
+it('keeps each entry of metadata once for each job', () => {
+  const entry = (metric, help) => ({ metric, help, type: 'gauge', unit: '' })
+  const of = (job, i, ...entries) => ({ target: ['instance', String(i), 'job', job], entries })
+  const found = metadataOfJobs([of('a', 1, entry('x', 'X'), entry('y', 'Y')), of('a', 2, entry('x', 'X'), entry('y', 'Why')), of('b', 3, entry('x', 'X'))]) // prettier-ignore
+  expect(found.map(({ target: labels, entries }) => `${labels.join('=')} ${entries[0].help}`)).toEqual(['job=a X', 'job=a Y', 'job=a Why', 'job=b X']) // prettier-ignore
 })

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -10,6 +10,7 @@ it('status pages show the targets and groups of all nodes, each once, and go on 
   const clock = simulatedClock(1e12)
   const nats = simulatedNats(clock, seededRng(1))
   const warnings = []
+  const replies = []
   const logger = { ...silentLogger, warn: (fields) => void warnings.push(fields.node) }
   const target = (url, lastScrapeMs) => ({ scrapePool: 'p', scrapeUrl: url, labels: ['instance', url], lastScrapeMs })
   const nodes = [1, 2, 3].map((number) => ({ number, name: `n${number}`, state: 'member' }))
@@ -21,10 +22,15 @@ it('status pages show the targets and groups of all nodes, each once, and go on 
         { file: `/home${number}/a/f`, name: 'moving', lastEvaluationMs: number },
         { file: `/home${number}/b/f`, name: 'moving', lastEvaluationMs: 4 - number },
       ],
+      [channels.targetCounts.name]: [{ count: 10 }, { count: 1, health: `of ${number}`, moving: { key: 'k', lastScrapeMs: number % 3 } }],
+      [channels.metadata.name]: Array.from({ length: 60 }, () => ({ target: [], entries: [{ help: 'x'.repeat(30_000) }] })),
       [channels.scrapePools.name]: ['p'],
     }
     const membership = { number, table: { nodes }, isAlive: () => true }
-    return requestEveryone({ bus: nats.connect(`n${number}`).bus, membership, request: async ({ name }) => answers[name], logger })
+    const { bus } = nats.connect(`n${number}`)
+    const measured = (reply) => (vi.spyOn(reply, 'send'), replies.push(reply), reply)
+    const subscribe = (subject, handler) => bus.subscribe(subject, (message, reply) => handler(message, measured(reply)))
+    return requestEveryone({ bus: { ...bus, subscribe }, membership, request: async ({ name }) => answers[name], logger })
   }
   const many = Array.from({ length: 1000 }, (_, i) => target(`http://many/${i}`, 1))
   const [one, , three] = [open(1), open(2), open(3)]
@@ -40,6 +46,10 @@ it('status pages show the targets and groups of all nodes, each once, and go on 
   const groups = (await asked(channels.ruleGroups)).map(({ file, name }) => `${file} ${name}`)
   expect(groups).toEqual(['/home1/b/f moving', '/home1/f g3', '/home2/f g2', '/home3/a/f moving', '/home3/f g1'])
   expect(await asked(channels.scrapePools)).toEqual(['p'])
+  expect((await asked(channels.targetCounts)).map(({ count, health }) => health ?? count)).toEqual([10, 10, 10, 'of 2'])
+  expect(await asked(channels.metadata)).toHaveLength(180)
+  // NATS refuses messages of more than a megabyte
+  for (const [message] of replies.flatMap(({ send }) => send.mock.calls)) expect(JSON.stringify(message).length).toBeLessThan(1 << 20)
   three.close()
   expect(await asked(channels.ruleGroups)).toHaveLength(4)
   expect(warnings).toEqual(['n3'])

@@ -33,7 +33,7 @@ it.each([
     { problems: [], resources: [resource('web'), resource('full'), resource('none'), resource('cut')] },
     config!.scrapeJobs,
     {
-      active: async () => [{ scrapePool: 'serviceMonitor/shop/full/0' }] as never,
+      counts: async () => [{ scrapePool: 'serviceMonitor/shop/full/0', count: 1 }] as never,
       dropped: async () => dropped.map((discoveredLabels) => ({ scrapePool: 'serviceMonitor/shop/web/0', discoveredLabels })),
       droppedCounts: async () => ({ 'serviceMonitor/shop/web/0': dropped.length }),
       discoveryTroubles: async () => [

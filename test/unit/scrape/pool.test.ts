@@ -29,9 +29,11 @@ class Rig {
   /** The only target of this node, if it shares them with others. */
   own: string | null = null
   shared: () => void = () => {}
+  /** How often the owner of a target was looked up. */
+  decisions = 0
   readonly manager = new ScrapeManager({
     share: {
-      isOwn: ({ nameHash }) => this.own === null || nameHash === targetItem('j', { url: this.own, key: '' }).nameHash,
+      isOwn: ({ nameHash }) => (this.decisions++, this.own === null || nameHash === targetItem('j', { url: this.own, key: '' }).nameHash),
       missedFromMs: () => Infinity,
       onChange: (handler) => ((this.shared = handler), () => {}),
     },
@@ -357,10 +359,10 @@ it('metadata, by target', async () => {
   rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(intervalMs)
-  expect(rig.manager.metadata('a')).toEqual([
+  expect([...rig.manager.metadata('a')]).toEqual([
     { target: ['instance', 'h:1', 'job', 'j'], entries: [{ metric: 'a', type: 'gauge', help: 'Some\nhelp', unit: '' }] },
   ])
-  expect(rig.manager.metadata()[0]!.entries).toHaveLength(2)
+  expect([...rig.manager.metadata()][0]!.entries).toHaveLength(2)
   expect(await rig.metric('prometheus_target_metadata_cache_entries')).toBe(2)
 })
 
@@ -379,4 +381,19 @@ it('targets that other nodes scrape are handed over and taken over without an en
   await rig.clock.advance(5 * intervalMs)
   expect(rig.appends(true).filter((line) => line.endsWith('NaN'))).toEqual([])
   expect(rig.manager.activeTargets()).toHaveLength(1)
+})
+
+it('looks up owners only for changed groups, until the work is assigned anew', async () => {
+  const rig = new Rig()
+  rig.own = 'http://h:1/metrics'
+  rig.manager.applyConfig([rig.job()])
+  const unchanged = group('h:1', 'h:2', 'h:3')
+  rig.manager.updateTargets('j', [unchanged])
+  rig.manager.updateTargets('j', [unchanged, group('h:4')])
+  await rig.clock.advance(intervalMs)
+  expect(rig.decisions).toBe(4)
+  rig.shared()
+  await rig.clock.advance(intervalMs)
+  expect(rig.decisions).toBe(8)
+  expect(rig.manager.activeTargets().map(({ scrapeUrl }) => scrapeUrl)).toEqual([rig.own])
 })

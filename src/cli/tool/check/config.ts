@@ -162,7 +162,7 @@ function alertmanagerProblems(options: PrometheusConfig['alerting']['alertmanage
 type JobOptions = PrometheusConfig['scrapeJobs'][number]['options']
 
 function jobProblems(options: JobOptions, group: TargetGroup): readonly string[] {
-  return populateGroup(options, compileRelabel(options.relabelRules), group).problems
+  return populateGroup(options, compileRelabel(options.relabelRules), group).flatMap((found) => ('problem' in found ? [found.problem] : []))
 }
 
 function credentialProblems(http: HttpClientOptions, of: string, io: CheckIo): string[] {

@@ -1,0 +1,96 @@
+// The targets of one discovered group after relabelling. Every node of a hive relabels all targets, because their labels decide who owns
+// them. But it keeps only two hashes of a target that another node owns, and relabels that target again if it takes it over.
+import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { Labels } from '../../src/model/labels.ts'
+import type { TargetGroup } from '../../src/model/target-group.ts'
+import type { JobSupplies } from '../../src/scrape/target-scrape.ts'
+import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/scrape/target.ts'
+
+/** `index`: its position in the group. `target` is null while another node owns it. */
+type SharedTarget = { readonly index: number; readonly item: WorkItem; target: Target | null }
+
+const none: readonly never[] = []
+
+export class RelabelledGroup {
+  readonly #job: JobSupplies
+  readonly #group: TargetGroup
+  /** Empty on a standalone server. */
+  readonly #shared: readonly SharedTarget[]
+  /** Positions in the group. Their labels are made when somebody asks for them. */
+  readonly #dropped: readonly number[]
+  #own: readonly Target[]
+  readonly problems: readonly string[]
+  /** The assignment of work by which the targets were last divided; null if they have not been. */
+  #assignment: number | null = null
+
+  constructor(job: JobSupplies, group: TargetGroup, isShared: boolean) {
+    this.#job = job
+    this.#group = group
+    const own: Target[] = []
+    const shared: SharedTarget[] = []
+    const dropped: number[] = []
+    const problems: string[] = []
+    for (const [index, found] of populateGroup(job.options, job.relabeling, group).entries()) {
+      if ('problem' in found) problems.push(found.problem)
+      // Without any labels, the target's series could not be told apart from those of other targets
+      else if ('dropped' in found || found.target.labels.length === 0) dropped.push(index)
+      else if (isShared) shared.push({ index, item: targetItem(job.options.jobName, found.target), target: found.target })
+      else own.push(found.target)
+    }
+    this.#own = compact(own)
+    this.#shared = compact(shared)
+    this.#dropped = compact(dropped)
+    this.problems = compact(problems)
+  }
+
+  /** The targets that this node scrapes. In a hive, `divide` must have been called. */
+  get own(): readonly Target[] {
+    return this.#own
+  }
+
+  /** Those of all nodes. */
+  get targetCount(): number {
+    return Math.max(this.#own.length, this.#shared.length)
+  }
+
+  get droppedCount(): number {
+    return this.#dropped.length
+  }
+
+  get items(): WorkItem[] {
+    return this.#shared.map(({ item }) => item)
+  }
+
+  *dropped(): Iterable<Labels> {
+    for (const index of this.#dropped) yield discoveredLabels(this.#job.options, this.#group.targets[index]!, this.#group.labels)
+  }
+
+  /**
+   * Finds this node's targets, unless it has done so for this assignment already.
+   * @param assignment a number that changes whenever `isOwn` may. @param handOver gets each target that this node may have scraped so far.
+   */
+  divide(assignment: number, isOwn: (item: WorkItem) => boolean, handOver: (target: Target) => void): void {
+    if (assignment === this.#assignment) return
+    const own: Target[] = []
+    for (const shared of this.#shared) {
+      if (isOwn(shared.item)) own.push((shared.target ??= this.#targetAt(shared.index)))
+      else if (shared.target !== null) {
+        handOver(shared.target)
+        shared.target = null
+      }
+    }
+    this.#own = compact(own)
+    this.#assignment = assignment
+  }
+
+  #targetAt(index: number): Target {
+    const found = populateTarget(this.#job.options, this.#job.relabeling, this.#group.targets[index]!, this.#group.labels)
+    if (!('target' in found)) throw new Error(`BUG: target ${index} of ${this.#group.source} was relabelled differently a second time`)
+    return found.target
+  }
+}
+
+/** Kubernetes has a group for each pod, so the spare room of small arrays adds up. */
+function compact<T>(list: readonly T[]): readonly T[] {
+  return list.length === 0 ? none : list.slice()
+}

@@ -1,0 +1,91 @@
+// Reduces a list of targets to what a request needs. In a hive, each node does this with its own targets, so the node that answers the
+// request does not get those of the whole hive.
+import type { ActiveTarget, TargetCount, TargetFilter, TargetMetadata, TargetSelection } from '../../../protocols/bus/status.ts'
+import { labelsKey, onlyLabels, type Labels } from '../../model/labels.ts'
+import { Scope } from '../../model/scope.ts'
+
+/** Equal on all nodes that scrape the target. */
+export function targetKey({ scrapePool, scrapeUrl, labels }: ActiveTarget): string {
+  return `${scrapePool}\xff${scrapeUrl}\xff${labelsKey(labels)}`
+}
+
+/** With limits, failing targets come first in each pool. Otherwise targets keep their order. */
+export function selectTargets(targets: readonly ActiveTarget[], { health = [], limits, ...filter }: TargetSelection): ActiveTarget[] {
+  const passes = targetTest(filter)
+  const found = targets.filter((target) => (health.length === 0 || health.includes(target.health)) && passes(target))
+  if (limits === undefined) return found
+  const byPool = Map.groupBy(found, ({ scrapePool }) => scrapePool)
+  return limits.flatMap(([pool, limit]) => {
+    const { true: failing = [], false: others = [] } = Object.groupBy(byPool.get(pool) ?? [], (one) => String(one.health === 'down'))
+    return failing.concat(others).slice(0, limit)
+  })
+}
+
+/** Targets that are moving between nodes are not added up, because another node may count them too. */
+export function countTargets(targets: readonly ActiveTarget[], filter: TargetFilter): TargetCount[] {
+  const counts = new Map<string, TargetCount>()
+  const moving: TargetCount[] = []
+  for (const target of targets.filter(targetTest(filter))) {
+    const { scrapePool, health, lastError, lastScrapeMs } = target
+    const kind = { scrapePool, health, reason: health === 'down' ? reasonOf(lastError) : '' }
+    const key = `${scrapePool}\xff${health}\xff${kind.reason}`
+    if (target.isMoving === true) moving.push({ ...kind, count: 1, moving: { key: targetKey(target), lastScrapeMs } })
+    else counts.set(key, { ...kind, count: (counts.get(key)?.count ?? 0) + 1 })
+  }
+  return [...counts.values(), ...moving]
+}
+
+/** Each entry once for each job, with only the label `job` as its target. */
+export function metadataOfJobs(all: Iterable<TargetMetadata>): TargetMetadata[] {
+  const seen = new Map<string, Map<string, TargetMetadata['entries'][number][]>>()
+  const distinct: TargetMetadata[] = []
+  for (const { target: labels, entries } of all) {
+    const target = onlyLabels(labels, jobLabel)
+    const byMetric = seen.get(labelsKey(target)) ?? new Map<string, TargetMetadata['entries'][number][]>()
+    seen.set(labelsKey(target), byMetric)
+    for (const entry of entries) {
+      const known = byMetric.get(entry.metric) ?? []
+      if (known.some(({ type, help, unit }) => type === entry.type && help === entry.help && unit === entry.unit)) continue
+      known.push(entry)
+      byMetric.set(entry.metric, known)
+      distinct.push({ target, entries: [entry] })
+    }
+  }
+  return distinct
+}
+
+const jobLabel: ReadonlySet<string> = new Set(['job'])
+
+/** Returns a test whether a text has all words of the search, in any case. The text is made only if there are words. */
+export function wordsTest(search: string): (textOf: () => string) => boolean {
+  const words = search.toLowerCase().split(/\s+/).filter((word) => word !== '') // prettier-ignore
+  return (textOf) => {
+    const text = words.length === 0 ? '' : textOf().toLowerCase()
+    return words.every((word) => text.includes(word))
+  }
+}
+
+/** The pool and the labels as `name=value`. */
+export function discoveryText(pool: string, ...all: readonly Labels[]): string {
+  let text = pool
+  for (const labels of all) for (let i = 0; i < labels.length; i += 2) text += ` ${labels[i]!}=${labels[i + 1]!}`
+  return text
+}
+
+function targetTest({ pool = '', search = '', searchesDiscovery = false, scope }: TargetFilter): (target: ActiveTarget) => boolean {
+  const hasWords = wordsTest(search)
+  const tenant = scope === undefined ? null : new Scope(scope)
+  return ({ scrapePool, scrapeUrl, labels, discoveredLabels, lastError }) =>
+    (pool === '' || scrapePool === pool) &&
+    tenant?.includes(labels) !== false &&
+    hasWords(() =>
+      searchesDiscovery
+        ? discoveryText(scrapePool, discoveredLabels, labels)
+        : [scrapePool, scrapeUrl, ...labels.filter((_, i) => i % 2 === 1), lastError].join(' '),
+    )
+}
+
+/** Removes addresses from an error, so that equal failures of different targets have the same text. */
+function reasonOf(error: string): string {
+  return error.replace(/^Get "[^"]*": /, '').replace(/\b(\d{1,3}\.){3}\d{1,3}(:\d+)?\b|\[[0-9a-f:]+\](:\d+)?/g, '…') // prettier-ignore
+}
