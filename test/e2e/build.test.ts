@@ -6,7 +6,9 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { isBuilt } from '../../src/cli/build/inputs.js'
 import { oldestNode } from '../../src/cli/node-version.js'
+import { isLong } from '../support/long-tests.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, root, ServerHome, type Server } from '../support/server.ts'
 
@@ -24,7 +26,8 @@ beforeAll(async () => {
   mkdirSync(join(launcher, '..'))
   symlinkSync(join(image, bin.promhive), launcher)
   chmodSync(launcher, 0o755)
-  execFileSync(node, [join(root, 'src/cli/build/main.js'), join(image, 'dist')], { stdio: 'pipe' })
+  if (isBuilt(root) && !isLong) cpSync(join(root, 'dist'), join(image, 'dist'), { recursive: true, preserveTimestamps: true })
+  else execFileSync(node, [join(root, 'src/cli/build/main.js'), join(image, 'dist')], { stdio: 'pipe' })
   home = new ServerHome({ config: 'global: {scrape_interval: 1s}\n', launcher, flags: ['--web.enable-remote-write-receiver'] })
   server = await home.start()
 }, 180_000) // a busy machine needs a multiple of the ten seconds

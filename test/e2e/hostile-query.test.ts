@@ -2,6 +2,7 @@
 // more memory than they are given. With BENCH=1 the bounds are those that hold on an idle machine, and everything runs longer.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, expect, it } from 'vitest'
+import { variants } from '../support/long-tests.ts'
 import { Exporter } from '../support/exporter.ts'
 import { cpuOf } from '../support/cpu.ts'
 import { activeQueries, Asked, hostileQueries, writeHour } from '../support/hostile.ts'
@@ -44,14 +45,15 @@ async function ended(server: Server, home: ServerHome): Promise<number> {
   return tookMs
 }
 
-for (const workers of [1, 2]) {
+for (const workers of variants([2, 1])) {
   it(`a query whose client goes is given up in every phase, and so is one that times out: ${workers} storage workers`, async () => {
     await withHour([`--storage.workers=${workers}`], async (server, home, hour) => {
       for (const { phase, query, stepMs } of hostileQueries) {
         const parameters = { query, ...hour, step: String(stepMs / 1000) }
         const took: number[] = []
-        for (const afterMs of isBench ? [30, 100, 200, 300, 500, 800] : [50, 200]) {
+        for (const afterMs of isBench ? [30, 100, 200, 300, 500, 800] : [0, 50]) {
           const asked = new Asked(server, 'query_range', parameters)
+          await until('the query runs', () => activeQueries(home.dataDirectory) > 0, 20_000, 1)
           await sleep(afterMs)
           if (activeQueries(home.dataDirectory) === 0) continue
           asked.abort()
@@ -100,7 +102,7 @@ it('hostile queries at full concurrency cost no scrape its slot, new samples the
       const started = performance.now()
       const responseMs: number[] = []
       const ageMs: number[] = []
-      while (performance.now() - started < (isBench ? 30_000 : 4_000)) {
+      while (performance.now() - started < (isBench ? 30_000 : 2_500) || responseMs.length < 5) {
         const asked = performance.now()
         const newest = await server.value('max(timestamp(s))')
         responseMs.push(performance.now() - asked)

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { variants } from '../support/long-tests.ts'
 import { compressed, encodeV1, encodeV2, type WireSeries } from '../support/remote-write.ts'
 import { until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
@@ -106,14 +107,14 @@ class Load {
 }
 
 const lives: readonly (readonly [what: string, flags: readonly string[], kills: number])[] = [
-  ['', [], 4],
   [
     ' while blocks are cut and compacted',
     ['--storage.tsdb.min-block-duration=10s', '--storage.tsdb.max-block-duration=1m', '--storage.tsdb.block-reload-interval=1s'],
     8,
   ],
+  ['', [], 4],
 ]
-it.for(lives)('loses no acknowledged sample%s', { timeout: long ? 1_800_000 : 180_000 }, async ([, flags, few]) => {
+it.for(variants(lives))('loses no acknowledged sample%s', { timeout: long ? 1_800_000 : 180_000 }, async ([, flags, few]) => {
   const kills = long ? 80 : few
   const rng = seededRng(20_260_101)
   const load = new Load()

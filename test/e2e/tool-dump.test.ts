@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { isLong } from '../support/long-tests.ts'
 import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
 import { until } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
@@ -153,7 +154,7 @@ it('prints what queries answered before kill -9, and changes nothing', { timeout
   await again.stop()
 })
 
-it('goes on behind a damaged snapshot, and names it', { timeout: 120_000 }, async () => {
+it.runIf(isLong)('goes on behind a damaged snapshot, and names it', { timeout: 120_000 }, async () => {
   const home = newHome()
   const before = await filled(home, 'SIGTERM')
   const shards = join(home.dataDirectory, 'promhive/shards')
@@ -194,7 +195,7 @@ it('reads the directory of a server that goes on', { timeout: 120_000 }, async (
     }
   })()
   try {
-    for (let round = 0; round < 4; round++) {
+    for (let round = 0; round < (isLong ? 4 : 2); round++) {
       const least = acknowledged.length
       const printed = await dump(home, '--match={i="120"}')
       const times = printed.map((line) => line.slice(line.lastIndexOf(' ') + 1))

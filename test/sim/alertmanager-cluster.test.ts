@@ -5,7 +5,7 @@ import { mistakes } from '../support/alertmanager/cluster.ts'
 import { live } from '../support/alertmanager/lives.ts'
 
 const one = process.env['SIM_SEED']
-const seeds = one !== undefined ? [Number(one)] : Array.from({ length: process.env['LONG'] === '1' ? 5000 : 30 }, (_, i) => i)
+const seeds = one !== undefined ? [Number(one)] : Array.from({ length: process.env['LONG'] === '1' ? 5000 : 12 }, (_, i) => i)
 
 it('nobody misses an alert, and nobody is told twice without a fault', { timeout: seeds.length * 2000 }, async () => {
   const failed: string[] = []

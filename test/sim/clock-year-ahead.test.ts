@@ -17,6 +17,7 @@ import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../src/tsdb/head/head.ts'
+import { variants } from '../support/long-tests.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { runningHive } from '../support/hive/running.ts'
 import { everything, openSeries, readAll, StorageModel } from '../support/storage/model.ts'
@@ -162,11 +163,13 @@ it.each([
   expect(counts[0]).toBe(appended)
 })
 
-it.each([
-  ['all clocks were ahead', ['a', 'b', 'c'], true],
-  ['one clock was ahead', ['b'], true],
-  ['one clock stays ahead', ['b'], false],
-])('a hive stores samples again when %s', { timeout }, async (_, wrong, isCorrected) => {
+it.each(
+  variants([
+    ['all clocks were ahead', ['a', 'b', 'c'], true],
+    ['one clock was ahead', ['b'], true],
+    ['one clock stays ahead', ['b'], false],
+  ]),
+)('a hive stores samples again when %s', { timeout }, async (_, wrong, isCorrected) => {
   const { world } = await runningHive(7, ['a', 'b', 'c'])
   await world.clock.advance(20_000)
   const write = (name) => {

@@ -9,6 +9,7 @@ import type { Disk } from '../../src/ports/disk.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { viewLog } from '../../cluster/embedded/log-open.ts'
 import { readSelector, ToolDatabase } from '../../src/cli/tool/tsdb/database.ts'
+import { variants } from '../support/long-tests.ts'
 import { live } from '../support/storage/lives.ts'
 import { StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
@@ -20,8 +21,8 @@ const worlds: readonly (readonly [name: string, options: WorldOptions, seed: num
   ['with late samples', { ...small, outOfOrderTimeWindowMs: 500_000, samplesPerChunk: 20 }, 2],
   ['with series that end and return', { ...small, staleSeriesCompactionThreshold: 0.2 }, 3],
 ]
-/** Without LONG=1, only every seventh state of the disk is read. */
-const stride = process.env['LONG'] === '1' ? 1 : 7
+/** Without LONG=1, only every thirteenth state of the disk is read. */
+const stride = process.env['LONG'] === '1' ? 1 : 13
 const identity = (bytes: Uint8Array): Uint8Array => bytes
 
 type Read = Readonly<{ samples: Map<string, Map<number, number>>; damages: readonly string[] }>
@@ -133,7 +134,7 @@ it('gives up where files come and go all the time', async () => {
   expect(lists).toBeLessThanOrEqual(10)
 })
 
-it.for(worlds)('damage is named and passed over, %s', { timeout: 300_000 }, async ([name, options, seed]) => {
+it.for(variants(worlds))('damage is named and passed over, %s', { timeout: 300_000 }, async ([name, options, seed]) => {
   const rng = seededRng(seed + 10)
   const found = (await points(options, seed, rng)).slice(-150)
   let told = 0

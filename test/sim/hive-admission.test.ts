@@ -1,5 +1,6 @@
 // A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole hive.
 import { expect, it } from 'vitest'
+import { variants } from '../support/long-tests.ts'
 import { runningHive } from '../support/hive/running.ts'
 
 const timeout = 60_000
@@ -15,7 +16,7 @@ async function hiveOf(names) {
   return { world, workload, write }
 }
 
-it.each([[['a']], [['a', 'b']]])('takes no writes while the members %j are behind a split', { timeout }, async (members) => {
+it.each(variants([[['a']], [['a', 'b']]]))('takes no writes while the members %j are behind a split', { timeout }, async (members) => {
   const { world, workload, write } = await hiveOf(members)
   const split = (isCut) => {
     for (const name of members) {

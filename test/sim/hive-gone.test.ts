@@ -9,13 +9,19 @@ import { labelValue } from '../../src/model/labels.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
+import { variants } from '../support/long-tests.ts'
 
-it.each([
-  [['a', 'b', 'c'], 'nothing', 0, null],
-  [['b', 'c'], 'their disks', 1, expect.any(Number)],
-  // nobody is left who knows how much there was
-  [['a', 'b', 'c'], 'their disks', 4, 0],
-])('tells what is gone when %j lose power and %s', { timeout: 120_000 }, async (dying, losing, shards, records) => {
+it.each(
+  variants(
+    [
+      [['a', 'b', 'c'], 'nothing', 0, null],
+      [['b', 'c'], 'their disks', 1, expect.any(Number)],
+      // nobody is left who knows how much there was
+      [['a', 'b', 'c'], 'their disks', 4, 0],
+    ],
+    2,
+  ),
+)('tells what is gone when %j lose power and %s', { timeout: 120_000 }, async (dying, losing, shards, records) => {
   const rng = seededRng(7)
   const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 240_000 })
   calm(world)

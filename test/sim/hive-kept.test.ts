@@ -9,6 +9,7 @@ import { alertmanagers, hosts } from '../../src/server/simulation/configuration.
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
+import { variants } from '../support/long-tests.ts'
 import { runningHive } from '../support/hive/running.ts'
 
 const names = ['a', 'b', 'c']
@@ -19,60 +20,68 @@ const troubles = {
   'cannot be reached': [(world, name) => apart(world, name, true), (world, name) => apart(world, name, false)],
 }
 
-it.each(Object.keys(troubles))('no answer lacks a spooled sample silently after each node %s', { timeout: 120_000 }, async (trouble) => {
-  const { world, workload } = await runningHive(7, names, 2_400_000)
-  await world.clock.advance(20_000)
-  world.nats.setDown(true)
-  await world.clock.advance(20_000)
-  const read = async ({ storage }) => {
-    const beganMs = world.clock.monotonicMs()
-    const range = { startMs: 0, endMs: world.clock.nowMs() }
-    const gaps = new Gaps(range)
-    const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], ...range, samplesMax: 1e6 }
-    const series = (await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
-    const missing = [...workload.written].flatMap(([client, samples]) => {
-      const times = new Set(series.flatMap((one) => (labelValue(one.labels, 'client') === client ? [...one.times] : [])))
-      return samples.filter(({ ackedMs, timeMs }) => ackedMs <= beganMs && !times.has(timeMs)).map(({ value }) => `${client}:${value}`)
-    })
-    return { missing, warnings: gaps.warnings() }
-  }
-  const [begin, end] = troubles[trouble]
-  // after crashes of two nodes, all answers have a warning for another reason
-  for (const name of trouble === 'crashes' ? ['a'] : names) {
-    begin(world, name)
-    await world.clock.advance(25_000)
-    end(world, name)
-    while (world.node(name) === null) await world.clock.advance(10)
-    for (const node of world.nodes) {
-      const { missing, warnings } = await read(node)
-      if (warnings.length === 0) expect(missing).toEqual([])
+it.each(variants(Object.keys(troubles)))(
+  'no answer lacks a spooled sample silently after each node %s',
+  { timeout: 120_000 },
+  async (trouble) => {
+    const { world, workload } = await runningHive(7, names, 2_400_000)
+    await world.clock.advance(20_000)
+    world.nats.setDown(true)
+    await world.clock.advance(20_000)
+    const read = async ({ storage }) => {
+      const beganMs = world.clock.monotonicMs()
+      const range = { startMs: 0, endMs: world.clock.nowMs() }
+      const gaps = new Gaps(range)
+      const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], ...range, samplesMax: 1e6 }
+      const series = (await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
+      const missing = [...workload.written].flatMap(([client, samples]) => {
+        const times = new Set(series.flatMap((one) => (labelValue(one.labels, 'client') === client ? [...one.times] : [])))
+        return samples.filter(({ ackedMs, timeMs }) => ackedMs <= beganMs && !times.has(timeMs)).map(({ value }) => `${client}:${value}`)
+      })
+      return { missing, warnings: gaps.warnings() }
     }
-    await world.clock.advance(12_000)
-    for (const node of world.nodes) expect(await read(node)).toEqual({ missing: [], warnings: [] })
-  }
-  world.end()
-})
+    const [begin, end] = troubles[trouble]
+    // after crashes of two nodes, all answers have a warning for another reason
+    for (const name of trouble === 'crashes' ? ['a'] : names) {
+      begin(world, name)
+      await world.clock.advance(25_000)
+      end(world, name)
+      while (world.node(name) === null) await world.clock.advance(10)
+      for (const node of world.nodes) {
+        const { missing, warnings } = await read(node)
+        if (warnings.length === 0) expect(missing).toEqual([])
+      }
+      await world.clock.advance(12_000)
+      for (const node of world.nodes) expect(await read(node)).toEqual({ missing: [], warnings: [] })
+    }
+    world.end()
+  },
+)
 
-it.each(names)('other nodes scrape and alert for node %s, which dies together with the servers', { timeout: 120_000 }, async (dying) => {
-  const rng = seededRng(7)
-  const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
-  calm(world)
-  const workload = new Workload(world, rng.fork(), [{ host: 'h0', fromMs: 10_000, toMs: Infinity }])
-  for (const host of alertmanagers) world.startAlertmanager(host)
-  for (const name of names) {
-    world.startNode(name)
-    await world.clock.advance(2_000)
-  }
-  await world.clock.advance(40_000)
-  world.nats.setDown(true)
-  world.crash(dying)
-  await world.clock.advance(70_000)
-  const lateMs = world.clock.monotonicMs() - 10_000
-  expect(hosts.filter((host) => workload.scrapes.get(host).at(-1).atMs < lateMs)).toEqual([])
-  expect(workload.calls.map(({ status }) => status)).toEqual(['firing'])
-  expect(workload.broken).toEqual([])
-  world.end()
-})
+it.each(variants(names))(
+  'other nodes scrape and alert for node %s, which dies together with the servers',
+  { timeout: 120_000 },
+  async (dying) => {
+    const rng = seededRng(7)
+    const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 2_400_000 })
+    calm(world)
+    const workload = new Workload(world, rng.fork(), [{ host: 'h0', fromMs: 10_000, toMs: Infinity }])
+    for (const host of alertmanagers) world.startAlertmanager(host)
+    for (const name of names) {
+      world.startNode(name)
+      await world.clock.advance(2_000)
+    }
+    await world.clock.advance(40_000)
+    world.nats.setDown(true)
+    world.crash(dying)
+    await world.clock.advance(70_000)
+    const lateMs = world.clock.monotonicMs() - 10_000
+    expect(hosts.filter((host) => workload.scrapes.get(host).at(-1).atMs < lateMs)).toEqual([])
+    expect(workload.calls.map(({ status }) => status)).toEqual(['firing'])
+    expect(workload.broken).toEqual([])
+    world.end()
+  },
+)
 
 // The shards that only b and c hold continue from b after a timeout, and b has never seen the announcements.
 it('keeps spooled samples whose series neither their restarted writer nor the continuing replica knows', { timeout: 120_000 }, async () => {

@@ -9,9 +9,10 @@ import { alertmanagers } from '../../src/server/simulation/configuration.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
+import { variants } from '../support/long-tests.ts'
 
 // after a quarter of an hour the logs no longer have the beginning, and what they have is of series that were announced before
-it.each([40_000, 900_000])('goes on without nodes that are lost for good after %i ms', { timeout: 120_000 }, async (afterMs) => {
+it.each(variants([40_000, 900_000]))('goes on without nodes that are lost for good after %i ms', { timeout: 120_000 }, async (afterMs) => {
   const rng = seededRng(7)
   const world = new HiveWorld(rng.fork(), { shards: 8, chunkRangeMs: 240_000 })
   calm(world)

@@ -7,6 +7,7 @@ import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Workload } from '../../src/server/simulation/workload.ts'
+import { variants } from '../support/long-tests.ts'
 
 const timeout = 120_000
 
@@ -40,14 +41,19 @@ async function hiveWithShortLogs(logs) {
 
 const lacksOld = [expect.stringMatching(/samples from before .* may be missing/)]
 
-it.each([
-  ['replaced', 0],
-  ['trimmed', 0],
-  // a minute after the first crash, the node with the partial replica is told to make an in-sync one
-  ['trimmed', 30_000],
-  // it is told so while the second node is dead already, but not yet missed
-  ['trimmed', 59_000],
-])('with %s logs, and %i ms between two crashes, old samples come back with one node', { timeout }, async (logs, betweenMs) => {
+it.each(
+  variants(
+    [
+      ['replaced', 0],
+      ['trimmed', 0],
+      // a minute after the first crash, the node with the partial replica is told to make an in-sync one
+      ['trimmed', 30_000],
+      // it is told so while the second node is dead already, but not yet missed
+      ['trimmed', 59_000],
+    ],
+    2,
+  ),
+)('with %s logs, and %i ms between two crashes, old samples come back with one node', { timeout }, async (logs, betweenMs) => {
   const { world, workload, read, whole, readOld } = await hiveWithShortLogs(logs)
   world.crash('b')
   await world.clock.advance(betweenMs)

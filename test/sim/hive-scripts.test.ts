@@ -1,18 +1,21 @@
 // Situations that once broke a promise, as scripts (docs/reliability.md#scripts). RUNS=… runs each with that many seeds; LONG=1 with ten.
+// Without either, only every third script of a file is run.
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
 import { mistakes } from '../../src/server/simulation/mistakes.ts'
 import { planOf } from '../../src/server/simulation/plan.ts'
 import { parseScript, parseScripts, printScript } from '../../src/server/simulation/script.ts'
+import { isLong } from '../support/long-tests.ts'
 
-const runs = Number(process.env['RUNS'] ?? (process.env['LONG'] === '1' ? 10 : 1))
+const runs = Number(process.env['RUNS'] ?? (isLong ? 10 : 1))
+const runsAll = isLong || process.env['RUNS'] !== undefined
 const folder = new URL('scripts/', import.meta.url)
 const brokenBy = async (plan, mistake?) => (await liveHive(plan, mistake)).broken.map(({ promise }) => promise)
 
 describe.each(readdirSync(folder))('%s', (file) => {
-  for (const { title, plan } of parseScripts(readFileSync(new URL(file, folder), 'utf8')))
-    it(title, { timeout: 60_000 * runs }, async () => {
+  for (const [i, { title, plan }] of parseScripts(readFileSync(new URL(file, folder), 'utf8')).entries())
+    it.runIf(runsAll || i % 3 === 0)(title, { timeout: 60_000 * runs }, async () => {
       for (let seed = 1; seed <= runs; seed++) expect(await brokenBy({ ...plan, seed }), `seed ${seed}`).toEqual([])
     })
 })

@@ -7,7 +7,7 @@ import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes
 import { planOf, planOfLength } from '../../src/server/simulation/plan.ts'
 
 const isLong = process.env['LONG'] === '1'
-const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 4))
+const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 2))
 const first = Number(process.env['SEED'] ?? 1)
 const timeout = 600_000 + seeds * 10_000
 
@@ -24,7 +24,7 @@ it('keeps its promises whatever goes wrong', { timeout }, async () => {
 })
 
 it('sends all that it stores', { timeout }, async () => {
-  const count = isLong || process.env['RUNS'] !== undefined ? seeds : 2
+  const count = isLong || process.env['RUNS'] !== undefined ? seeds : 1
   for (let seed = first; seed < first + count; seed++) {
     const { broken } = await liveHive({ ...planOf(seed), isSending: true })
     expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])

@@ -130,7 +130,7 @@ it('a hive whose servers have lost the table goes on with the kept one', async (
   expect(back.table.rows).toHaveLength(rows.length)
 })
 
-const runs = process.env['LONG'] ? 1000 : 4
+const runs = process.env['LONG'] ? 1000 : 2
 it(`${runs} seeds: whatever happens, the hive becomes even again`, async () => {
   for (let seed = 1; seed <= runs; seed++) {
     const { clock, nats, rng, start, kill, nodes, check } = hive(seed)

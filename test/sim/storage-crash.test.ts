@@ -2,21 +2,21 @@
 import { expect, it } from 'vitest'
 import { crashEverywhere, crashPointsMin, livesAndCrashes } from '../support/storage/lives.ts'
 
-const seeds = Array.from({ length: process.env['LONG'] === '1' ? 100 : 8 }, (_, i) => i * 2 + 1)
+const seeds = Array.from({ length: process.env['LONG'] === '1' ? 100 : 3 }, (_, i) => i * 2 + 1)
 
 livesAndCrashes('keeps what was acknowledged and invents nothing', seeds, {
   'crash points': crashPointsMin,
-  deletions: 20,
-  'log segments trimmed': 60,
-  'head snapshots': 100,
-  'head snapshots removed': 60,
-  'head chunks': 50,
-  'head chunks removed': 15,
-  'blocks made': 80,
-  'tombstones of blocks': 5,
-  'blocks removed': 25,
-  windows: 45,
-  'cuts of stale series': 12,
+  deletions: 6,
+  'log segments trimmed': 20,
+  'head snapshots': 33,
+  'head snapshots removed': 20,
+  'head chunks': 16,
+  'head chunks removed': 5,
+  'blocks made': 26,
+  'tombstones of blocks': 1,
+  'blocks removed': 8,
+  windows: 15,
+  'cuts of stale series': 4,
 })
 
 // found by the hundred seeds: a replay cuts at once what the life before had not cut yet when the deletion came

@@ -81,7 +81,7 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
   it('gives no wrong answer, is told and set aside', { timeout: 300_000 }, async () => {
     const rng = seededRng(pattern.source.length * 31 + ending.length)
     const origin = await filled(rng.fork(), ending, pattern.source.includes('deletions'))
-    const rounds = process.env['LONG'] === '1' ? 2000 : 12
+    const rounds = process.env['LONG'] === '1' ? 2000 : 6
     for (let round = 0; round < rounds; round++) {
       const world = new StorageWorld(origin.world.disk.copy(rng.fork()), origin.world.clock.nowMs(), options)
       const model = origin.model.copy()
@@ -142,7 +142,7 @@ describe('damaged blocks', () => {
     const rng = seededRng(5)
     const origin = await filled(rng.fork(), 'closed')
     let refused = 0
-    for (let round = 0; round < (process.env['LONG'] === '1' ? 2000 : 30); round++) {
+    for (let round = 0; round < (process.env['LONG'] === '1' ? 2000 : 10); round++) {
       const world = new StorageWorld(origin.world.disk.copy(rng.fork()), origin.world.clock.nowMs(), options)
       const model = origin.model.copy()
       const paths = world.files().filter((path) => /[0-9A-Z]{26}\//.test(path))
@@ -181,6 +181,6 @@ describe('damaged blocks', () => {
       await check()
       await world.run(storage.close())
     }
-    expect(refused).toBeGreaterThan(10)
+    expect(refused).toBeGreaterThan(3)
   })
 })

@@ -1,8 +1,16 @@
-// Test files that `npm run test:long` runs and `npm test` does not, each with the reason.
+// What `npm run test:long` runs and `npm test` does not.
+
+export const isLong = process.env['LONG'] === '1'
+
+/** The variants of a slow test that are run: all of them in a long run, and otherwise the first `count`. */
+export const variants = <T>(all: readonly T[], count = 1): readonly T[] => (isLong ? all : all.slice(0, count))
+
+/** Whole files, each with the reason. */
 export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/e2e/dashboard-{editing,viewing}.test.ts': 'a browser that waits for polls and outages',
   'test/sim/soak.test.ts': 'a day of samples',
   'test/e2e/{hive,native-histograms}.test.ts': 'the twin test covers these events',
+  'test/e2e/{chart-pods,hive-script}.test.ts': 'chart.test.ts and chaos.test.ts start hives too',
   'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }

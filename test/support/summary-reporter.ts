@@ -21,8 +21,10 @@ export default class SummaryReporter implements Reporter {
       if (module.errors().length > 0) failed++
     }
     for (const line of skipped) console.log(line)
-    if (process.argv.includes('--project=!long'))
+    if (process.argv.includes('--project=!long')) {
       for (const [files, reason] of Object.entries(longTests)) console.log(`not run  ${files} (npm run test:long): ${reason}`)
+      console.log('not run  further seeds and variants of slow tests (npm run test:long)')
+    }
     console.log(`${passed} passed, ${failed} failed, ${skipped.length} skipped`)
   }
 }

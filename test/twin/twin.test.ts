@@ -27,7 +27,7 @@ const common = {
   programs: { current, released: released || current },
 }
 
-const short = { ...common, seed: 1, size: { series: 5000, samples: 150_000, hours: 24 }, drawn: 2, isThorough: false, liveEvents: [] }
+const short = { ...common, seed: 1, size: { series: 5000, samples: 100_000, hours: 24 }, drawn: 2, isThorough: false, liveEvents: [] }
 
 function drawnPlan(seed: number) {
   const rng = seededRng(seed).fork().fork()

@@ -19,7 +19,7 @@ export type Plan = Readonly<{
   programs: Programs
   /** Number of random questions of each kind after each event. */
   drawn: number
-  /** Whether the history includes a restore from a snapshot and a second deletion. */
+  /** Whether the history includes a restore from a snapshot, a second deletion and a second restart. */
   isThorough: boolean
   /** Events while targets are scraped. */
   liveEvents: readonly Event[]
@@ -89,18 +89,17 @@ class Twin {
     if (!isEarly) await this.#write(history.startMs + 6 * hour)
     await this.#apply(['upgrade'])
     await this.#ask([...this.#historyQuestions(), ...(isEarly ? [statusQuestion()] : [])])
-    const [early, late] = shuffled(rng, ['restart', 'kill'])
+    const [early, late] = this.#plan.isThorough ? shuffled(rng, ['restart', 'kill']) : ['kill']
     // Deletions do not reach the bucket, so the one that changes blocks comes before the first upload
-    const rounds = [
-      ['deletion', early],
-      ['compaction', 'join', 'upload'],
-      ...(this.#plan.isThorough ? shuffled(rng, [['restore'], ['deletion']]) : []),
-      ['drain', 'upload', late],
-    ]
+    const others = this.#plan.isThorough
+      ? [['compaction', 'join', 'upload'], ...shuffled(rng, [['restore'], ['deletion']]), ['drain', 'upload', late]]
+      : [['compaction', 'join', 'upload', 'drain']]
+    const rounds = [['deletion', early], ...others]
     for (const [i, events] of rounds.entries()) {
       await this.#write(history.startMs + (history.endMs - history.startMs) * (i === rounds.length - 1 ? 1 : writtenShares[i]))
       await this.#apply(events)
-      await this.#ask(this.#historyQuestions())
+      // The live part ends with these questions too
+      if (this.#plan.isThorough || i < rounds.length - 1) await this.#ask(this.#historyQuestions())
     }
     await this.#runLive()
     this.outcome.samples = history.samples

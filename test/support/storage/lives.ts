@@ -25,7 +25,7 @@ const isLong = process.env['LONG'] === '1'
 /** Without LONG=1, a life crashes before every eleventh operation. The number is odd, because writes and syncs alternate. */
 const shortStride = 11
 /** Crash points of each test file. */
-export const crashPointsMin = isLong ? 50_000 : 450
+export const crashPointsMin = isLong ? 50_000 : 150
 
 /** Appends, with windows that pass, snapshots, deletions and maintenance. Ends early where the machine stops. */
 export async function live(world: StorageWorld, storage: Storage, model: StorageModel, rng: Rng, rounds: number): Promise<void> {

@@ -6,6 +6,7 @@ import { labelsFromObject } from '../../../src/model/labels.ts'
 import { equals, type Matcher } from '../../../src/model/matcher.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { isLong } from '../../support/long-tests.ts'
 import { draft, hourMs, openSilences } from '../../support/alertmanager/shared-state.ts'
 
 const startMs = Date.parse('2026-01-01T00:00:00Z')
@@ -77,7 +78,7 @@ it('refuses in Alertmanager’s words', async () => {
   expect(both).toEqual(['taken', 'BAD_REQUEST: exceeded maximum number of silences: 1 (limit: 1)'])
 })
 
-it('refuses a silence that would make all of them too large, but lets the others be shortened', async () => {
+it.runIf(isLong)('refuses a silence that would make all of them too large, but lets the others be shortened', async () => {
   const clock = simulatedClock(startMs)
   const silences = openSilences(clock)
   const id = await silences.set(draft(clock, { comment: 'x'.repeat((64 << 20) - 2_000) }))

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileMatcher } from '../../../src/model/matching.ts'
 import { compileRegex, regexProblem } from '../../../src/model/regex.ts'
+import { isLong } from '../../support/long-tests.ts'
 
 describe('matchers', () => {
   const rows: [pattern: string, set: string[] | null, prefix: string, matches: string[], not: string[]][] = [
@@ -84,7 +85,7 @@ describe('matchers', () => {
           if (matcher.isAllMatch) expect(expected).toBe(true)
         },
       ),
-      { numRuns: 8_000, seed: 7 },
+      { numRuns: isLong ? 8_000 : 2_000, seed: 7 },
     )
     expect(shaped).toBeGreaterThan(400)
   })

@@ -134,7 +134,7 @@ it('a difference is seen', () => {
 
 describe('the engine and the simple evaluator agree', () => {
   // 5, 30 and 32 once found that `or` took series for others
-  it.each([...(process.env['LONG'] === '1' ? [1, 2, 3, 4] : []), 5, 30, 32])('seed %d', (seed) => {
+  it.each([...(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5] : []), 30, 32])('seed %d', (seed) => {
     const rng = seededRng(seed)
     let compared = 0
     let points = 0

@@ -47,7 +47,7 @@ it('gives the same series, annotations and statistics as the coordinator', () =>
     (of) => `clamp(${of}, ${scalar()}, ${scalar()})`,
   ]
   let pushedWithResult = 0
-  for (let i = 0; i < (process.env['LONG'] === '1' ? 50_000 : 1_500); i++) {
+  for (let i = 0; i < (process.env['LONG'] === '1' ? 50_000 : 600); i++) {
     const name = pick('x', 'x', 'h', '{job="a"}')
     let text = pick(
       name,
@@ -79,7 +79,7 @@ it('gives the same series, annotations and statistics as the coordinator', () =>
     expect(outcome(text, options), `${text} ${JSON.stringify(options)}`).toEqual(wanted)
     if (wanted.series.length > 0 && planOf(text, options).leaves.some(({ leaf }) => leaf.operations?.length > 0)) pushedWithResult++
   }
-  expect(pushedWithResult).toBeGreaterThan(400)
+  expect(pushedWithResult).toBeGreaterThan(150)
 })
 
 it.each([

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
 import { printExpr } from '../../../src/promql/print.ts'
+import { isLong } from '../../support/long-tests.ts'
 import { promqlTree, withoutSpans } from '../../support/promql/trees.ts'
 
 describe('what is printed reads back as the same tree', () => {
@@ -15,7 +16,7 @@ describe('what is printed reads back as the same tree', () => {
           expect(withoutSpans(expr!)).toEqual(withoutSpans(tree))
         }
       }),
-      { numRuns: 1500 },
+      { numRuns: isLong ? 1500 : 300 },
     )
   })
 })

@@ -6,6 +6,7 @@ import { compareText, labelsFromObject, printLabels } from '../../../src/model/l
 import { compileMatchers } from '../../../src/model/matching.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { variants } from '../../support/long-tests.ts'
 import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
 
 const startMs = 7_083_334 * 240_000
@@ -155,7 +156,7 @@ it('does not serve recovered samples if the log no longer says what was deleted 
   expect(await run(world)).toEqual(expect.arrayContaining(expected(range(99, 170))))
 })
 
-it.each([5, 100, 110])(
+it.each(variants([5, 100, 110], 2))(
   'keeps both lives of a directory whose log was deleted to get the older version started, %i records',
   async (count) => {
     const world = await downgraded()

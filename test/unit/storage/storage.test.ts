@@ -14,6 +14,7 @@ import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { layoutVersion } from '../../../src/server/storage/newer-formats.ts'
 import { OwnHead } from '../../../src/cli/tool/tsdb/head.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
+import { variants } from '../../support/long-tests.ts'
 
 const made: string[] = []
 afterAll(() => made.forEach((path) => rmSync(path, { recursive: true })))
@@ -54,7 +55,7 @@ async function count(storage: Storage): Promise<number> {
 const base = 1_700_000_000_000
 
 describe('storage of one machine', () => {
-  it.each([1, 2])('keeps what was appended over an orderly restart, with %i workers', async (workers) => {
+  it.each(variants([2, 1]))('keeps what was appended over an orderly restart, with %i workers', async (workers) => {
     const path = directory()
     let storage = await open(path, workers)
     const handles = Uint32Array.from({ length: 500 }, (_, i) => storage.appender.open(labelsFromObject({ __name__: 'm', i: String(i) })))

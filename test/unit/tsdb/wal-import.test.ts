@@ -9,6 +9,7 @@ import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
 import { hasHead, importHead, type HeadImport, type ImportOptions } from '../../../src/tsdb/wal-import/import-head.ts'
 import { takeOver, type TakeoverAppender } from '../../../src/server/storage/takeover.ts'
 import type { Decompressors } from '../../../src/tsdb/wal-import/log.ts'
+import { isLong } from '../../support/long-tests.ts'
 import { xorChunks, type Sample } from '../../support/tsdb/blocks.ts'
 import { essence, histogramArbitrary } from '../../support/tsdb/histograms.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
@@ -410,7 +411,7 @@ describe('a damaged log', () => {
         expect(result.damages[0]).toBeInstanceOf(PromhiveError)
         expect(result.damages[0]!.message).toMatch(/^cannot read \/data\/wal\/00000000 at byte \d+: /)
       }),
-      { numRuns: 200 },
+      { numRuns: isLong ? 200 : 50 },
     )
   })
 
