@@ -175,6 +175,8 @@ export type PanelOptions = Readonly<{
 
 export type PanelData = Readonly<{
   id: number
+  /** Where the panel is in its file, such as `panels/3/panels/0`. Unlike `id`, it is unique. */
+  path: string
   kind: PanelKind
   title: string
   description: string
@@ -237,6 +239,10 @@ export type DashboardData = Readonly<{
   links: readonly LinkData[]
   /** Whether this server offers the file for download, for use in Grafana. */
   isOwn: boolean
+  /** Why only a copy can be saved, such as `it is built in`; '' if the dashboard itself can. */
+  readOnly: string
+  /** In a hive: describes saves that were made without knowledge of each other, until a save resolves this. */
+  conflict?: string
 }>
 
 export type ListedDashboard = Readonly<{
@@ -249,6 +255,7 @@ export type ListedDashboard = Readonly<{
   /** The number of panels that are drawn. */
   drawn: number
   isOwn: boolean
+  readOnly: string
 }>
 export type DashboardList = Readonly<{
   dashboards: readonly ListedDashboard[]

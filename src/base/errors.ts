@@ -13,6 +13,7 @@ export const errorCodes = {
   CONFIG_INVALID: { status: 500, api: 'internal' },
   FORBIDDEN: { status: 403, api: 'forbidden' },
   NOT_FOUND: { status: 404, api: 'not_found' },
+  CONFLICT: { status: 412, api: 'conflict' },
   TOO_LARGE: { status: 413, api: 'bad_data' },
   UNAVAILABLE: { status: 503, api: 'unavailable' },
   STORAGE_FULL: { status: 503, api: 'unavailable' },

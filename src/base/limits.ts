@@ -20,6 +20,10 @@ export const limits = {
   otlpJsonBytesMax: 16 << 20,
   /** Size of a scraped answer after decompression, if `body_size_limit` is 0. */
   scrapeBodyBytesMax: 256 << 20,
+  /** Size of a dashboard's file; the nesting of one that is edited; the number of files in a directory. */
+  dashboardBytesMax: 4 << 20,
+  dashboardDepthMax: 100,
+  dashboardFilesMax: 1_000,
   /** Length of a PromQL query; then its nesting. */
   queryBytesMax: 1 << 20,
   queryDepthMax: 400,

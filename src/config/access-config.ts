@@ -66,7 +66,6 @@ const token = struct(
 
 const right = text({
   check(value) {
-    if (value === 'edit') return 'the right "edit" is reserved: dashboards are files, and cannot be changed through the server'
     return rights.includes(value as Right) ? null : `unknown right ${quote(value)}, expected one of: ${rights.join(', ')}`
   },
 })
@@ -146,6 +145,8 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
     if (!reader.hasKey(one, 'scope')) continue
     if (config.scope_label === '') reader.problemIn(one, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
     if (one.may.includes('admin')) reader.problemIn(one, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
+    if (one.may.includes('edit'))
+      reader.problemIn(one, 'scope', 'all tenants share the dashboards, so the right "edit" cannot have a scope')
   }
 }
 

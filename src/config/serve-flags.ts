@@ -46,6 +46,7 @@ export const serveFlagTable = [
       { placeholder: '<path>', mode: 'server' },
       'Directory of dashboards exported from Grafana. The page /dashboards displays them.',
     ),
+    'web.enable-dashboard-editing': bool('Allow dashboards to be created, changed and deleted in the web application.'),
     'web.open-probes': bool('Answer /-/healthy and /-/ready without authentication, for probes that have no password.'),
     'web.enable-lifecycle': bool('Allow reload and shutdown by HTTP request.'),
     'web.enable-admin-api': bool('Allow the API endpoints that change the database.'),

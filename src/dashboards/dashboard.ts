@@ -8,9 +8,9 @@ import { allPanels } from './rows.ts'
 import { sourcesOf } from './sources.ts'
 import { variablesOf } from './variables.ts'
 
-export type Place = Readonly<{ uid: string; folder: string; isOwn: boolean }>
+export type Place = Readonly<{ uid: string; folder: string; isOwn: boolean; readOnly: string }>
 
-export function dashboardOf(file: Json, { uid, folder, isOwn }: Place): Omit<DashboardData, 'scrapeInterval'> {
+export function dashboardOf(file: Json, { uid, folder, isOwn, readOnly }: Place): Omit<DashboardData, 'scrapeInterval'> {
   const sourceOf = sourcesOf(file)
   const panels = allPanels(file)
   const byId = new Map(panels.flatMap((panel) => (numberOf(panel['id']) === null ? [] : [[numberOf(panel['id'])!, panel] as const])))
@@ -29,5 +29,6 @@ export function dashboardOf(file: Json, { uid, folder, isOwn }: Place): Omit<Das
     panels: panels.map((panel) => panelOf(panel, sourceOf, byId)),
     links: recordsOf(file['links']).map(linkOf),
     isOwn,
+    readOnly,
   }
 }

@@ -6,14 +6,26 @@ import { parseYaml, type YamlNode } from '../yaml/tree.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 import { classicForm } from './new-format.ts'
 
-/** `name` distinguishes the dashboards of one file; '' if there is only one. `folder` '': the folder of the file. */
-export type Document = Readonly<{ name: string; folder: string; dashboard: Json }>
-type Found = Readonly<{ name: string; folder: string; dashboard: Json | null }>
+export type Document = Readonly<{
+  /** Distinguishes the dashboards of one file; '' if there is only one. */
+  name: string
+  /** '': the folder of the file. */
+  folder: string
+  /** In the classic format. */
+  dashboard: Json
+  /** The JSON as it was written, with a byte order mark if it has one. */
+  text: string
+}>
+type Found = Omit<Document, 'dashboard'> & Readonly<{ dashboard: Json | null }>
+
+export const isYaml = (file: string): boolean => /\.ya?ml$/i.test(file)
+export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, '')
 
 /** @throws PromhiveError DECODE for a file without dashboards. */
 export function documentsOf(text: string, file: string): readonly Document[] {
-  const isYaml = /\.ya?ml$/i.test(file)
-  const found: readonly Found[] = isYaml ? ofYaml(text, file) : [{ name: '', folder: '', dashboard: dashboardIn(parsed(text, file)) }]
+  const found: readonly Found[] = isYaml(file)
+    ? ofYaml(withoutBom(text), file)
+    : [{ name: '', folder: '', text, dashboard: dashboardIn(parsed(text, file)) }]
   const good = found.flatMap(({ dashboard, ...rest }) => (dashboard === null ? [] : [{ ...rest, dashboard }]))
   if (good.length === 0) throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: there is none in it`)
   return good
@@ -21,7 +33,7 @@ export function documentsOf(text: string, file: string): readonly Document[] {
 
 function parsed(text: string, file: string): unknown {
   try {
-    return JSON.parse(text) as unknown
+    return JSON.parse(withoutBom(text)) as unknown
   } catch (thrown) {
     throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: ${messageOf(thrown)}`)
   }
@@ -73,8 +85,13 @@ function withoutDashboards(text: string): Readonly<{ short: string; blocks: read
     const from = at + 1
     while (at + 1 < lines.length && (lines[at + 1]!.trim() === '' || indentOf(lines[at + 1]!) > outer)) at++
     short.push(`${key[1]!}${key[2]!} ${blocks.length}`)
-    // the indentation can stay, because JSON ignores it
-    blocks.push(lines.slice(from, at + 1).join('\n'))
+    const indent = indentOf(lines[from] ?? '')
+    blocks.push(
+      lines
+        .slice(from, at + 1)
+        .map((one) => one.slice(Math.min(indent, indentOf(one))))
+        .join('\n'),
+    )
   }
   return { short: short.join('\n'), blocks }
 }
@@ -84,14 +101,14 @@ const indentOf = (line: string): number => line.length - line.trimStart().length
 function ofResource(resource: Json, blocks: readonly string[], file: string): readonly Found[] {
   const metadata = recordOf(resource['metadata'])
   const folder = textOf(recordOf(metadata['annotations'])['grafana_folder'])
-  if (resource['kind'] !== 'ConfigMap') return [{ name: '', folder, dashboard: dashboardIn(resource) }]
+  if (resource['kind'] !== 'ConfigMap')
+    return [{ name: '', folder, text: JSON.stringify(resource, null, 2), dashboard: dashboardIn(resource) }]
   return Object.entries(recordOf(resource['data']))
     .filter(([name]) => /\.json$/i.test(name))
-    .map(([name, text]) => ({
-      name,
-      folder,
-      dashboard: dashboardIn(parsed(typeof text === 'number' ? blocks[text]! : textOf(text), `${file}: ${name}`)),
-    }))
+    .map(([name, value]) => {
+      const text = typeof value === 'number' ? blocks[value]! : textOf(value)
+      return { name, folder, text, dashboard: dashboardIn(parsed(text, `${file}: ${name}`)) }
+    })
 }
 
 /** The value of a YAML node as JSON has it. */

@@ -1,9 +1,10 @@
-// All dashboards of this server: those of --web.dashboards, those in ConfigMaps, and built-in ones. A request checks the files for changes,
-// at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
+// All dashboards of this server: saved ones, those of --web.dashboards, those in ConfigMaps, and built-in ones. A request checks the files
+// for changes, at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
 import type { DashboardData, DashboardList, ListedDashboard } from '../../protocols/http/dashboards.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { limits } from '../base/limits.ts'
 import { dashboardOf } from './dashboard.ts'
-import { documentsOf, type Document } from './documents.ts'
+import { documentsOf, isYaml, type Document } from './documents.ts'
 import { metricsIn } from './expression-metrics.ts'
 import { textOf, type Json } from './json.ts'
 import { jobDashboard, jobUid, type MetricTypes } from './own/job.ts'
@@ -19,7 +20,14 @@ export interface DashboardFiles {
   list(): readonly Readonly<{ path: string; folder?: string; sizeBytes: number; version: string; problem?: string }>[]
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
+  /** Why the server cannot replace a file, or for the path '' add one; '' if it can. Missing if the files are in ConfigMaps. */
+  whyReadOnly?(path: string): string
+  /** Precedes the paths in messages, to tell them from those of --web.dashboards. */
+  readonly prefix?: string
 }
+
+/** The text of a dashboard, and where it comes from. `files` is null for a built-in one. */
+export type DashboardOrigin = Readonly<{ text: string; files: DashboardFiles | null; path: string; readOnly: string }>
 type Clock = Readonly<{ monotonicMs(): number; sleep(delayMs: number): Promise<void> }>
 
 /** A built-in dashboard, in the format of Grafana's files. */
@@ -37,8 +45,8 @@ export interface Jobs {
 }
 
 const lookEveryMs = 5_000
-const fileBytesMax = 4 << 20
-const filesMax = 1_000
+const { dashboardBytesMax: fileBytesMax, dashboardFilesMax: filesMax } = limits
+const builtIn = 'it is built in'
 const jobsMax = 200
 
 type Entry = Readonly<{
@@ -48,7 +56,8 @@ type Entry = Readonly<{
    * Index among the documents of its file. */ at: number
   needs: readonly string[]
 }>
-type FileEntry = Readonly<{ stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles | null }>
+type FileEntry = Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles }>
+type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
 type Found = ReturnType<DashboardFiles['list']>[number]
 
 export class DashboardLibrary {
@@ -57,18 +66,24 @@ export class DashboardLibrary {
   readonly #own: readonly OwnDashboard[]
   readonly #ownEntries: readonly Entry[]
   readonly #jobs: Jobs
+  /** By the name of the source and the path. */
   #known = new Map<string, FileEntry>()
   #looked: Promise<void> | null = null
   #lookedMs = -Infinity
+  #isOutdated = false
   /** Documents of the last opened file, because users often open several dashboards of one file. */
-  #opened: Readonly<{ path: string; stamp: string; documents: readonly Document[] }> | null = null
+  #opened: Readonly<{ file: FileEntry; documents: readonly Document[] }> | null = null
 
   constructor(sources: readonly DashboardFiles[], own: readonly OwnDashboard[], jobs: Jobs, clock: Clock) {
     this.#jobs = jobs
     this.#sources = sources
     this.#own = own
     this.#clock = clock
-    this.#ownEntries = own.map(({ dashboard, needs }, at) => entryOf({ name: '', folder: 'Promhive', dashboard }, '', at, true, needs))
+    this.#ownEntries = own.map(({ dashboard, needs }, at) => ({
+      ...entryOf(builtInDocument(dashboard), '', 'Promhive', builtIn),
+      at,
+      needs,
+    }))
   }
 
   /**
@@ -114,99 +129,123 @@ export class DashboardLibrary {
     return JSON.stringify((await this.#document(uid, jobs)).document.dashboard, null, 2)
   }
 
-  async #document(uid: string, jobs: Jobs): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
+  /** Throws NOT_FOUND. */
+  async origin(uid: string, jobs = this.#jobs): Promise<DashboardOrigin> {
+    const { document, listed, file } = await this.#document(uid, jobs)
+    return { text: document.text, files: file?.source ?? null, path: file?.path ?? '', readOnly: listed.readOnly }
+  }
+
+  async #document(uid: string, jobs: Jobs): Promise<Located> {
     await this.refresh()
-    for (const [path, { stamp, entries, source }] of this.#known) {
-      const entry = entries.find(({ listed }) => listed.uid === uid)
+    for (const file of this.#known.values()) {
+      const entry = file.entries.find(({ listed }) => listed.uid === uid)
       if (entry === undefined) continue
-      if (this.#opened?.path !== path || this.#opened.stamp !== stamp)
-        this.#opened = { path, stamp, documents: documentsOf(source?.read(path) ?? '', path) }
+      if (this.#opened?.file !== file) {
+        const text = file.source.read(file.path)
+        // The file was deleted since the last check
+        if (text === null) continue
+        this.#opened = { file, documents: documentsOf(text, file.path) }
+      }
       const document = this.#opened.documents[entry.at]
-      if (document !== undefined) return { document, listed: entry.listed }
+      if (document !== undefined) return { document, listed: entry.listed, file }
     }
     if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), jobs)
     const own = this.#ownEntries.find(({ listed }) => listed.uid === uid)
     if (own === undefined) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
-    return { document: { name: '', folder: '', dashboard: this.#own[own.at]!.dashboard }, listed: own.listed }
+    return { document: builtInDocument(this.#own[own.at]!.dashboard), listed: own.listed, file: null }
   }
 
-  async #ofJob(job: string, jobs: Jobs): Promise<Readonly<{ document: Document; listed: ListedDashboard }>> {
+  async #ofJob(job: string, jobs: Jobs): Promise<Located> {
     const { names, types } = await jobs.metrics(job)
     if (names.length === 0) throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
-    return { document: { name: '', folder: '', dashboard: jobDashboard(job, names, types) }, listed: jobEntry(job) }
+    return { document: builtInDocument(jobDashboard(job, names, types)), listed: jobEntry(job), file: null }
   }
 
   /** All dashboards. Of several with the same uid, the first is used. A file replaces a built-in dashboard. */
   #entries(): Readonly<{ entries: readonly Entry[]; problems: DashboardList['problems'] }> {
-    const places = new Map<string, string>()
-    const entries: Entry[] = []
+    const shown = new Map<string, Readonly<{ file: string; entry: Entry }>>()
     const problems: { file: string; problem: string }[] = []
-    for (const [file, { entries: own, problem }] of this.#known) {
+    for (const { source, path, entries, problem } of this.#known.values()) {
+      const file = (source.prefix ?? '') + path
       if (problem !== '') problems.push({ file, problem })
-      for (const entry of own) {
-        const { uid } = entry.listed
-        const other = places.get(uid)
-        if (other !== undefined) problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${other}, which is shown` })
-        else entries.push(entry)
-        places.set(uid, other ?? file)
+      for (const entry of entries) {
+        const { uid, folder } = entry.listed
+        const first = shown.get(uid) ?? { file, entry }
+        if (first.entry !== entry)
+          problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
+        // A dashboard that a hive has saved stays in the folder of the file that it replaces
+        const listed = { ...first.entry.listed, folder: first.entry.listed.folder || folder }
+        shown.set(uid, { file: first.file, entry: { ...first.entry, listed } })
       }
     }
-    return { entries: [...entries, ...this.#ownEntries.filter(({ listed }) => !places.has(listed.uid))], problems }
+    const entries = Array.from(shown.values(), ({ entry }) => entry)
+    return { entries: [...entries, ...this.#ownEntries.filter(({ listed }) => !shown.has(listed.uid))], problems }
+  }
+
+  /** Makes the next request check the files, even if the last check was a moment ago. */
+  invalidate(): void {
+    this.#isOutdated = true
   }
 
   /** Reads files that have changed since the last check, unless that was a moment ago. */
-  refresh(): Promise<void> {
-    if (this.#sources.length === 0) return Promise.resolve()
-    if (this.#looked !== null) return this.#looked
-    if (this.#clock.monotonicMs() - this.#lookedMs < lookEveryMs) return Promise.resolve()
+  async refresh(): Promise<void> {
+    while (this.#looked !== null) await this.#looked
+    if (!this.#isOutdated && this.#clock.monotonicMs() - this.#lookedMs < lookEveryMs) return
+    this.#isOutdated = false
     this.#looked = this.#readChanged().finally(() => {
       this.#looked = null
       this.#lookedMs = this.#clock.monotonicMs()
     })
-    return this.#looked
+    await this.#looked
   }
 
   async #readChanged(): Promise<void> {
     const next = new Map<string, FileEntry>()
     for (const source of this.#sources) {
+      const report = (path: string, problem: string): void => void next.set(path, { path, stamp: '', entries: [], problem, source })
       let found: readonly Found[] = []
       try {
         found = source.list()
       } catch (thrown) {
-        next.set(source.name, { stamp: '', entries: [], problem: messageOf(thrown), source })
+        report(source.name, messageOf(thrown))
       }
       for (const file of found.slice(0, filesMax)) {
-        const stamp = `${file.sizeBytes} ${file.version}`
-        const before = this.#known.get(file.path)
-        next.set(file.path, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
+        const [key, stamp] = [`${source.name}: ${file.path}`, `${file.sizeBytes} ${file.version}`]
+        const before = this.#known.get(key)
+        next.set(key, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
       }
-      if (found.length > filesMax) {
-        const problem = `there are ${found.length} files, of which the first ${filesMax} are read`
-        next.set(`${source.name} …`, { stamp: '', entries: [], problem, source })
-      }
+      if (found.length > filesMax) report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
     }
     this.#known = next
   }
 
   async #readFile(source: DashboardFiles, { path, folder, sizeBytes, problem }: Found, stamp: string): Promise<FileEntry> {
-    const failed = (problem: string): FileEntry => ({ stamp, entries: [], problem, source })
+    const failed = (problem: string): FileEntry => ({ path, stamp, entries: [], problem, source })
     if (problem !== undefined) return failed(problem)
     if (sizeBytes > fileBytesMax) return failed(`it has ${sizeBytes} bytes, and the limit is ${fileBytesMax}`)
     try {
       const text = source.read(path)
       if (text === null) return failed('it cannot be read, or is a link that leads out of the directory')
+      const readOnly = isYaml(path) ? 'it is in a YAML file' : (source.whyReadOnly?.(path) ?? 'it is in a ConfigMap')
       const entries: Entry[] = []
       for (const [at, document] of documentsOf(text, path).entries()) {
         // lets other work run while hundreds of dashboards are read for the first time
         await this.#clock.sleep(0)
-        entries.push(entryOf(document, path, at, false, [], folder))
+        entries.push({ ...entryOf(document, path, folder ?? path.split('/').slice(0, -1).join('/'), readOnly), at, needs: [] })
       }
-      return { stamp, problem: '', entries, source }
+      return { path, stamp, problem: '', entries, source }
     } catch (thrown) {
       return failed(messageOf(thrown))
     }
   }
 }
+
+const builtInDocument = (dashboard: Json): Document => ({
+  name: '',
+  folder: '',
+  dashboard,
+  text: `${JSON.stringify(dashboard, null, 2)}\n`,
+})
 
 /** List entry for the dashboard of a job. The number of panels is unknown until the dashboard is generated. */
 const jobEntry = (job: string): ListedDashboard => ({
@@ -217,23 +256,28 @@ const jobEntry = (job: string): ListedDashboard => ({
   panels: 0,
   drawn: 0,
   isOwn: true,
+  readOnly: builtIn,
 })
 
-function entryOf(
-  document: Document,
-  path: string,
-  at: number,
-  isOwn: boolean,
-  needs: readonly string[],
-  pathFolder = path.split('/').slice(0, -1).join('/'),
-): Entry {
+/** @param path '' for a built-in dashboard. */
+function entryOf(document: Document, path: string, pathFolder: string, readOnly: string): Pick<Entry, 'listed' | 'metrics'> {
+  const isOwn = path === ''
   // a dashboard without a uid gets one from the path of its file
   const uid =
     textOf(document.dashboard['uid']) ||
     [path.replace(/\.[a-z]+$/i, ''), document.name.replace(/\.json$/i, '')].filter((part) => part !== '').join('/')
   const folder = document.folder || pathFolder
-  const { title, tags, panels } = dashboardOf(document.dashboard, { uid, folder, isOwn })
+  const { title, tags, panels } = dashboardOf(document.dashboard, { uid, folder, isOwn, readOnly })
   const shown = panels.filter(({ kind }) => kind !== 'row')
-  const listed = { uid, title, folder, tags, panels: shown.length, drawn: shown.filter(({ kind }) => kind !== 'none').length, isOwn }
-  return { listed, at, needs, metrics: new Set(shown.flatMap(({ queries }) => queries.flatMap(({ expr }) => [...metricsIn(expr)]))) }
+  const listed = {
+    uid,
+    title,
+    folder,
+    tags,
+    panels: shown.length,
+    drawn: shown.filter(({ kind }) => kind !== 'none').length,
+    isOwn,
+    readOnly,
+  }
+  return { listed, metrics: new Set(shown.flatMap(({ queries }) => queries.flatMap(({ expr }) => [...metricsIn(expr)]))) }
 }

@@ -1,6 +1,7 @@
 // Converts the format that Grafana writes since version 13, which stores panels, queries and positions separately, to the classic format.
 import { appendAll } from '../base/append-all.ts'
 import { numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
+import { withPath } from './panel-paths.ts'
 
 const sorts = ['disabled', 'alphabeticalAsc', 'alphabeticalDesc', 'numericalAsc', 'numericalDesc', 'alphabeticalCaseInsensitiveAsc', 'alphabeticalCaseInsensitiveDesc', 'naturalAsc', 'naturalDesc'] // prettier-ignore
 const variableTypes: Readonly<Record<string, string>> = {
@@ -59,7 +60,13 @@ function annotation(spec: Json): Json {
   return { ...spec, ...recordOf(spec['legacyOptions']), datasource: sourceOf(query), target: recordOf(query['spec']) }
 }
 
-function panel(element: Json, gridPos: Json, repeat: Json): Json {
+/** @param item of a layout, which names the panel among the elements. */
+function panel(item: Json, elements: Json, gridPos: Json): Json {
+  const name = textOf(recordOf(item['element'])['name'])
+  return withPath(classicPanel(recordOf(elements[name]), gridPos, recordOf(item['repeat'])), `elements/${name}`)
+}
+
+function classicPanel(element: Json, gridPos: Json, repeat: Json): Json {
   const spec = recordOf(element['spec'])
   const data = recordOf(recordOf(spec['data'])['spec'])
   const viz = recordOf(spec['vizConfig'])
@@ -134,7 +141,7 @@ function asPlaced(items: readonly Json[], elements: Json, top: number): Arranged
     }
     const gridPos = { x: spec['x'], y: top + y, w: spec['width'], h: spec['height'] }
     height = Math.max(height, y + (numberOf(spec['height']) ?? 0))
-    return [panel(elementOf(spec, elements), gridPos, recordOf(spec['repeat']))]
+    return [panel(spec, elements, gridPos)]
   })
   return { panels, height }
 }
@@ -146,9 +153,7 @@ function evenly(items: readonly Json[], spec: Json, elements: Json, top: number)
   const h = { short: 5, tall: 14 }[textOf(spec['rowHeightMode'])] ?? 9
   const panels = items.map(({ spec: item }, i) => {
     const gridPos = { x: (i % perRow) * w, y: top + Math.floor(i / perRow) * h, w, h }
-    return panel(elementOf(recordOf(item), elements), gridPos, recordOf(recordOf(item)['repeat']))
+    return panel(recordOf(item), elements, gridPos)
   })
   return { panels, height: Math.ceil(items.length / perRow) * h }
 }
-
-const elementOf = (item: Json, elements: Json): Json => recordOf(elements[textOf(recordOf(item['element'])['name'])])

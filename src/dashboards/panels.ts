@@ -11,6 +11,7 @@ import {
 import { fieldOf, linkOf, overrideOf, unknownMatchers } from './fields.ts'
 import { defined, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 import { todaysPanel } from './old-panels.ts'
+import { pathOf } from './panel-paths.ts'
 import type { SourceOf } from './sources.ts'
 
 const kinds: Readonly<Record<string, PanelKind>> = {
@@ -63,6 +64,7 @@ export function panelOf(given: Json, sourceOf: SourceOf, byId: ReadonlyMap<numbe
   const place = recordOf(panel['gridPos'])
   return {
     id: numberOf(panel['id']) ?? 0,
+    path: pathOf(given),
     kind: isLost ? 'none' : kind,
     title: textOf(panel['title']),
     description: textOf(panel['description']),

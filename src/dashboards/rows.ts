@@ -1,14 +1,15 @@
 // Puts all panels of a dashboard into one list. Old files have `rows` of 12 columns with a height in pixels, and newer files store the
 // panels of a collapsed row inside the row.
-import { numberOf, recordsOf, textOf, type Json } from './json.ts'
+import { numberOf, textOf, type Json } from './json.ts'
+import { childrenOf } from './panel-paths.ts'
 
 /**
  * The panels of a collapsed row follow it, like those of an open row.
  * If panels without a row come after them, an invisible row without a header separates them.
  */
 export function allPanels(dashboard: Json): readonly Json[] {
-  const panels = recordsOf(dashboard['panels'])
-  const all = panels.length === 0 ? ofRows(recordsOf(dashboard['rows'])) : panels
+  const panels = childrenOf(dashboard, 'panels')
+  const all = panels.length === 0 ? ofRows(childrenOf(dashboard, 'rows')) : panels
   let isBehindClosed = false
   return all.toSorted(byPlace).flatMap((panel) => {
     if (panel['type'] !== 'row') {
@@ -16,7 +17,7 @@ export function allPanels(dashboard: Json): readonly Json[] {
       isBehindClosed = false
       return isFirst ? [{ type: 'row', transparent: true }, panel] : [panel]
     }
-    const inside = recordsOf(panel['panels'])
+    const inside = childrenOf(panel, 'panels')
     isBehindClosed = panel['collapsed'] === true && inside.length > 0
     return [panel, ...inside.toSorted(byPlace)]
   })
@@ -52,7 +53,7 @@ function ofRows(rows: readonly Json[]): readonly Json[] {
       })
     const height = linesOf(row['height'])
     let [x, y, lowest] = [0, top, top + height]
-    for (const panel of recordsOf(row['panels'])) {
+    for (const panel of childrenOf(row, 'panels')) {
       const w = Math.min(columns, Math.floor(numberOf(panel['span']) || 4) * 2)
       const h = 'height' in panel ? linesOf(panel['height']) : height
       if (x + w > columns) [x, y] = [0, lowest]

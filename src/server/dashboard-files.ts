@@ -1,7 +1,8 @@
-// Lists the files below --web.dashboards. Mounted ConfigMaps consist of links, so links are followed,
+// Lists the files below --web.dashboards, and the saved ones. Mounted ConfigMaps consist of links, so links are followed,
 // but only to files below this directory.
-import { readdirSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { isUtf8 } from 'node:buffer'
+import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import type { DashboardFiles } from '../dashboards/library.ts'
 import { readBelow } from './assets.ts'
 
@@ -15,8 +16,38 @@ export function dashboardFiles(directory: string): DashboardFiles | null {
     list: () => filesBelow(directory, '', 0),
     read: (path) => {
       const bytes = readBelow(directory, path)
-      return bytes === null ? null : new TextDecoder().decode(bytes)
+      return bytes === null ? null : new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
     },
+    whyReadOnly: (path) => whyReadOnly(directory, path),
+  }
+}
+
+/** Not below `promhive/`, which is emptied when a node joins another hive. */
+export const savedDirectory = (dataDirectory: string): string => `${dataDirectory}/dashboards`
+
+/** The directory is created by the first save. */
+export function savedFiles(directory: string): DashboardFiles {
+  const files = dashboardFiles(directory)!
+  return {
+    ...files,
+    name: 'saved dashboards',
+    prefix: '‹data directory›/dashboards/',
+    list: () => (existsSync(directory) ? files.list() : []),
+  }
+}
+
+/** @param path '' for the directory itself. */
+function whyReadOnly(directory: string, path: string): string {
+  try {
+    const file = join(realpathSync(directory), path)
+    if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
+    accessSync(file, constants.W_OK)
+    if (path === '') return ''
+    accessSync(dirname(file), constants.W_OK)
+    // Saving would replace the invalid bytes
+    return isUtf8(readFileSync(file)) ? '' : 'its file is not in UTF-8'
+  } catch {
+    return 'the server may not write its file'
   }
 }
 
@@ -29,7 +60,7 @@ function filesBelow(directory: string, folder: string, depth: number): ReturnTyp
     try {
       const stat = statSync(join(directory, path))
       if (stat.isDirectory()) return depth < depthMax ? filesBelow(directory, path, depth + 1) : []
-      return /\.(json|ya?ml)$/i.test(name) ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs}` }] : []
+      return /\.(json|ya?ml)$/i.test(name) ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs} ${stat.ctimeMs}` }] : []
     } catch {
       // The file was deleted meanwhile, or cannot be read
       return []

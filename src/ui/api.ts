@@ -70,6 +70,23 @@ export async function tell<T>(method: 'POST' | 'DELETE', path: string, body?: un
   return answered
 }
 
+/**
+ * For requests that need their own headers or body. Returns the response's text, with a byte order mark if it has one. Throws ApiFailure.
+ */
+export async function exchange(
+  method: string,
+  url: string,
+  body: string | null = null,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const response = await fetch(url, { method, body, headers: { [ownPageHeader]: '1', ...headers } }).catch(() => {
+    throw new ApiFailure('unreachable', 'The server cannot be reached. Try again.')
+  })
+  if (response.ok) return new TextDecoder('utf-8', { ignoreBOM: true }).decode(await response.arrayBuffer())
+  const failure = await read<Envelope<unknown>>(response)
+  throw new ApiFailure(failure.errorType ?? 'error', wordsOf(failure))
+}
+
 /** The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another name for the text. */
 function wordsOf(answered: unknown): string {
   if (typeof answered === 'string') return answered

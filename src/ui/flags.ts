@@ -43,6 +43,8 @@ export const showsAlertmanager = (found: Flags | null): boolean =>
 /** Whether the server accepts orders such as "scrape now" from this page. */
 export const takesOrders = (found: Flags | null): boolean => found?.['web.enable-admin-api'] === 'true' && may('admin')
 
+export const editsDashboards = (found: Flags | null): boolean => found?.['web.enable-dashboard-editing'] === 'true' && may('edit')
+
 /** Whether silences can be created in the Alertmanager inside the server. */
 export const setsSilences = (found: Flags | null): boolean =>
   showsAlertmanager(found) && (caller === null ? takesOrders(found) : may('silence'))

@@ -77,8 +77,12 @@ export function newerCompletion(found: CompletionResult): CompletionResult {
 export function mistakesOf(promql: PromQLExtension): LintSource {
   // The package has the types of CodeMirror's CommonJS build, which are the same under other names
   const found = promql.getLinter().promQL() as unknown as LintSource
+  // The variables of dashboards, such as `[$__rate_interval]`, are not PromQL, and would be marked as errors
   return async (view) =>
-    (await found(view)).map((one) => ({ ...one, message: one.message.replace(/"(?:Cosh|Sinh)"/, (name) => name.toLowerCase()) }))
+    (/\[\s*\$|\$\{?__/.test(view.state.doc.toString()) ? [] : await found(view)).map((one) => ({
+      ...one,
+      message: one.message.replace(/"(?:Cosh|Sinh)"/, (name) => name.toLowerCase()),
+    }))
 }
 
 /** Colours, completion and error marks. The last two can be switched off. */

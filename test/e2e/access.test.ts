@@ -48,7 +48,9 @@ describe.each(shapes)('%s', (_, count) => {
   it('declares a right for every route, and more than `read` for every change', () => {
     expect(new Set(routes.map(({ program }) => program)).size).toBe(3)
     const changes = routes.filter(({ method, readsOnly }) => !['GET', 'HEAD', 'OPTIONS'].includes(method) && !readsOnly)
-    const weak = changes.filter(({ right, path }) => !['write', 'silence', 'admin'].includes(right) && !path.startsWith('/api/grpc.'))
+    const weak = changes.filter(
+      ({ right, path }) => !['write', 'silence', 'edit', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
+    )
     expect(weak.map(({ path }) => path)).toEqual([])
     const open = routes.filter(({ right, method }) => right === 'none' && method !== 'OPTIONS')
     expect(open.map(({ path }) => path).filter((path) => !/healthy|ready|grpc\.health|^\/(assets|favicon|manifest)/.test(path))).toEqual([])

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
-import { detailedDashboard } from '../support/sample-dashboard.ts'
+import { detailedDashboard } from '../support/dashboards/samples.ts'
 import { ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')

@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
-import { hostileDashboard, sampleDashboard } from '../support/sample-dashboard.ts'
+import { hostileDashboard, sampleDashboard } from '../support/dashboards/samples.ts'
 import { root, ServerHome, type Server } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')

@@ -84,6 +84,8 @@ export class FakeBackend implements ApiBackend {
         ? Promise.resolve({ ...noDashboard, uid })
         : Promise.reject(new PromhiveError('NOT_FOUND', `there is no dashboard "${uid}"`)),
     file: () => Promise.resolve('{}'),
+    source: () => Promise.resolve({ text: '{}', version: '0' }),
+    editing: null,
   }
   ui: ApiBackend['ui'] = null
   userAssets: ApiBackend['userAssets'] = null

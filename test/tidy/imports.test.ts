@@ -35,7 +35,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/alerting': ['src/base', 'src/model', 'src/ports', 'src/template', 'protocols'],
   // what is configured is what they send with
   'src/alerting/receivers': ['src/base', 'src/model', 'src/yaml', 'src/ports', 'src/template', 'src/schema', 'src/cloud', 'src/alerting'],
-  'src/dashboards': ['src/base', 'src/yaml', 'protocols/http'],
+  'src/dashboards': ['src/base', 'src/ports', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
   'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/exposition', 'protocols/gob'],
   'src/config': [
@@ -81,7 +81,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   cluster: ['src/base', 'src/model', 'src/ports', 'protocols', 'cluster'],
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
-    'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
+    'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/dashboards', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
   ], // prettier-ignore
 }
 const rooms = Object.keys(allowed).sort((a, b) => b.length - a.length)

@@ -12,7 +12,8 @@ import { applicationRoutes } from './application-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
 import { backupRoutes } from './backup-routes.ts'
 import { clusterRoutes } from './cluster-routes.ts'
-import { dashboardRoutes } from './dashboard-routes.ts'
+import { dashboardEditRoutes } from './dashboards/edit-routes.ts'
+import { dashboardRoutes } from './dashboards/read-routes.ts'
 import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
 import { manageRoutes } from './manage-routes.ts'
@@ -176,6 +177,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...scoped(dashboardRoutes),
+    ...dashboardEditRoutes(edge),
     ...scoped((own) => federateRoute(own, counters)),
     ...manageRoutes(edge),
     {

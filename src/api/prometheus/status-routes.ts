@@ -84,6 +84,7 @@ const tenantFlags: ReadonlySet<string> = new Set([
   'agent',
   'enable-feature',
   'web.config.file',
+  'web.enable-dashboard-editing',
   'alertmanager.config.file',
   'alertmanager.web.config.file',
   'alertmanager.web.external-url',

@@ -78,8 +78,14 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     cwd: root,
     input: { [entry.replace(/^.*\/|\.[^.]*$/g, '')]: join(sources, entry) },
     platform: 'node',
-    // The Kafka client's compressions are WebAssembly, which this variant has inline instead of in a file of its own
-    resolve: { alias: { '@platformatic/wasm-utils': fileURLToPath(import.meta.resolve('@platformatic/wasm-utils/bundled')) } },
+    resolve: {
+      alias: {
+        // The Kafka client's compressions are WebAssembly, which this variant has inline instead of in a file of its own
+        '@platformatic/wasm-utils': fileURLToPath(import.meta.resolve('@platformatic/wasm-utils/bundled')),
+        // Its default variant is UMD, whose imports a bundler cannot follow
+        'jsonc-parser': fileURLToPath(import.meta.resolve('jsonc-parser/lib/esm/main.js')),
+      },
+    },
     // In a bundle, no module is the main module
     transform: { define: { 'import.meta.main': 'false' } },
   }

@@ -32,7 +32,7 @@ import { labelledQueries, labelledSeries } from './labelled-backend.ts'
 import { queryLanguage } from './language.ts'
 import { userAssets, webApplication } from '../assets.ts'
 import type { DashboardFiles } from '../../dashboards/library.ts'
-import { dashboards } from './dashboards.ts'
+import { dashboards, type DashboardDependencies } from './dashboards.ts'
 import { withTargets } from './monitor-targets.ts'
 import { maxBlockMs } from '../storage/node-storage.ts'
 import { consoles } from './pages.ts'
@@ -69,6 +69,8 @@ export type BackendDependencies = Readonly<{
   monitors: () => MonitorsStatus | null
   /** Null without --kubernetes.dashboards. */
   dashboardMaps: () => DashboardFiles | null
+  dashboardReplication: DashboardDependencies['replication']
+  logger: DashboardDependencies['logger']
   /** When a configuration was last applied; 0 if never. */
   lastConfigMs: () => number
   reloadSucceeded: () => boolean
@@ -129,7 +131,13 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
   }
   const library = dashboards({
     directory: settings.flags['web.dashboards'],
+    dataDirectory: settings.dataDirectory,
+    allowsEditing: settings.flags['web.enable-dashboard-editing'],
+    isReady: () => deps.state() === 'ready',
     maps: deps.dashboardMaps,
+    replication: deps.dashboardReplication,
+    disk: deps.disk,
+    logger: deps.logger.child({ component: 'dashboards' }),
     clock: deps.clock,
     scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
     ruleGroups: () => deps.request(channels.ruleGroups, null),

@@ -1,51 +1,70 @@
 // The dashboards of this node. Their code is loaded with the first request for them.
-import type { DashboardsBackend, DashboardSource } from '../../api/prometheus/dashboard-routes.ts'
+import { resolve } from 'node:path'
+import type { DashboardReplication } from '../../../actors/dashboards/replication.ts'
+import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
+import type { DashboardsBackend, DashboardSource } from '../../api/prometheus/dashboards/read-routes.ts'
+import type { Logger } from '../../base/logger.ts'
 import { printDuration } from '../../model/duration.ts'
 import { labelValue } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { DashboardFiles, DashboardLibrary, Jobs } from '../../dashboards/library.ts'
-import { dashboardFiles } from '../dashboard-files.ts'
+import { dashboardFiles, savedDirectory, savedFiles } from '../dashboard-files.ts'
 
 export type DashboardDependencies = DashboardSource &
   Readonly<{
     /** --web.dashboards; '' if it is not given. */
     directory: string
+    dataDirectory: string
+    allowsEditing: boolean
+    /** `maps` and `replication` are known only once the server is ready. */
+    isReady: () => boolean
     /** Dashboards in ConfigMaps; null without --kubernetes.dashboards. */
     maps: () => DashboardFiles | null
+    /** Null outside a hive. */
+    replication: () => DashboardReplication | null
+    disk: Disk
     clock: Clock
+    logger: Logger
     scrapeIntervalMs: () => number
   }>
 
 const readAfterMs = 10_000
 
-export function dashboards({
-  directory,
-  maps,
-  clock,
-  scrapeIntervalMs,
-  ...everything
-}: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
-  let opened: Promise<DashboardLibrary> | null = null
-  const library = (): Promise<DashboardLibrary> =>
-    (opened ??= Promise.all([import('../../dashboards/library.ts'), import('../../dashboards/own/all.ts')]).then(
-      ([{ DashboardLibrary: Library }, { ownDashboards }]) =>
-        new Library(
-          [dashboardFiles(directory), maps()].filter((one) => one !== null),
-          ownDashboards,
-          jobsOf(everything),
-          clock,
-        ),
-    ))
-  // Reading hundreds of files takes seconds, so it begins before the first request
-  if (directory !== '')
-    clock.after(
-      readAfterMs,
-      () =>
-        void library().then(
-          (known) => known.refresh(),
-          () => {},
-        ),
+export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
+  const { maps, replication, clock } = deps
+  const saved = { directory: savedDirectory(deps.dataDirectory), files: savedFiles(savedDirectory(deps.dataDirectory)) }
+  const files = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
+  const scrapeInterval = (): string => printDuration(deps.scrapeIntervalMs())
+  const library = once(async () => {
+    const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
+      import('../../dashboards/library.ts'),
+      import('../../dashboards/own/all.ts'),
+    ])
+    const made = new Library(
+      [saved.files, files, maps()].filter((one) => one !== null),
+      ownDashboards,
+      jobsOf(deps),
+      clock,
     )
+    const folder = replication()?.folder
+    if (folder !== undefined) folder.onChange = () => made.invalidate()
+    return made
+  })
+  const editing = once(async (): Promise<DashboardEditing> => {
+    const { dashboardEditing } = await import('./dashboard-editing.ts')
+    const given = files === null ? null : { directory: deps.directory, files }
+    return dashboardEditing({ ...deps, library: await library(), replication: replication(), saved, given, scrapeInterval })
+  })
+  // Reading hundreds of files takes seconds, so it begins before the first request
+  const readAhead = (): void => {
+    if (deps.isReady())
+      library()
+        .then((known) => known.refresh())
+        .catch(() => {})
+    else clock.after(readAfterMs, readAhead)
+  }
+  if (files !== null) clock.after(readAfterMs, readAhead)
   const over = (source: DashboardSource): DashboardsBackend => {
     const jobs = jobsOf(source)
     const exists = async (names: readonly string[]): Promise<ReadonlySet<string>> =>
@@ -58,12 +77,32 @@ export function dashboards({
         const rules = (await source.ruleGroups()).flatMap((group) => group.rules.filter(({ kind }) => kind === 'recording'))
         return known.list(relatedMetrics(metrics, rules), exists, jobs)
       },
-      open: async (uid) => ({ ...(await (await library()).open(uid, jobs)), scrapeInterval: printDuration(scrapeIntervalMs()) }),
+      async open(uid) {
+        const conflict = replication()?.folder.conflictOf(uid)
+        return {
+          ...(await (await library()).open(uid, jobs)),
+          scrapeInterval: scrapeInterval(),
+          ...(conflict !== undefined && { conflict }),
+        }
+      },
+      async source(uid) {
+        const [{ text }, { versionOf }] = await Promise.all([
+          (await library()).origin(uid, jobs),
+          import('../../dashboards/saving/history.ts'),
+        ])
+        return { text, version: versionOf(text) }
+      },
+      editing: deps.allowsEditing ? editing : null,
       file: async (uid) => (await library()).file(uid, jobs),
       over,
     }
   }
-  return { ...over(everything), showing: async (metrics) => (await library()).showing(metrics) }
+  return { ...over(deps), showing: async (metrics) => (await library()).showing(metrics) }
+}
+
+function once<T>(make: () => Promise<T>): () => Promise<T> {
+  let made: Promise<T> | null = null
+  return () => (made ??= make())
 }
 
 function jobsOf({ labelValues, metadata }: DashboardSource): Jobs {

@@ -42,6 +42,7 @@ import { DeferredAppender } from '../storage/deferred-appender.ts'
 import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
 import { Roles } from './roles.ts'
+import type { DashboardReplication } from '../../../actors/dashboards/replication.ts'
 import type { DashboardMaps } from '../../monitors/dashboard-maps.ts'
 import { ruleFileParser } from './rule-reload.ts'
 import type { Settings } from './settings.ts'
@@ -117,6 +118,7 @@ export class Server {
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
   #dashboardMaps: DashboardMaps | null = null
+  #dashboardReplication: DashboardReplication | null = null
   #api: Api | null = null
   #otlp: OtlpReceiver | null = null
   #timers: Timer[] = []
@@ -181,6 +183,7 @@ export class Server {
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#configuration.apply()
     roles.start()
+    await this.#shareDashboards()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
     this.#state = 'ready'
@@ -298,6 +301,7 @@ export class Server {
     this.#opened?.everyone?.close()
     this.#configuration.end()
     this.#dashboardMaps?.stop()
+    this.#dashboardReplication?.stop()
     await this.#opened?.roles.stop()
     await alertmanager?.stop()
     await this.#api?.close()
@@ -340,6 +344,14 @@ export class Server {
       countFailure: () => discovery.metrics.kubernetes.failures.inc(),
     }
     this.#configuration.followMonitors((loaded, onChange) => followMonitors(this.#settings, loaded, ports, onChange))
+  }
+
+  async #shareDashboards(): Promise<void> {
+    const hive = this.#deps.member?.hive
+    if (hive === undefined) return
+    const { shareDashboards } = await import('../hive/dashboards.ts')
+    const ports = { disk: this.#disk, clock: this.#clock, random: this.#random, logger: this.#logger.child({ component: 'dashboards' }) }
+    this.#dashboardReplication = shareDashboards(this.#settings.dataDirectory, { ...ports, bus: hive.bus, membership: hive.membership })
   }
 
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -405,6 +417,8 @@ export class Server {
       history: () => this.#historyOverview(),
       monitors: () => configuration.monitors(),
       dashboardMaps: () => this.#dashboardMaps,
+      dashboardReplication: () => this.#dashboardReplication,
+      logger: this.#logger,
       lastConfigMs: () => configuration.appliedMs,
       reloadSucceeded: () => configuration.isReloaded,
       storage: () => opened(this.#opened).storage,

@@ -1,10 +1,9 @@
 // Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping panels are moved.
+import { compacted, gridColumns, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
 import { largest } from '../extremes.ts'
 import type { Held, Scope } from './variables/variables.ts'
 
-/** Position and size: column (of 24), line, width, height. */
-export type Place = readonly [x: number, y: number, width: number, height: number]
 export type Placed = Readonly<{
   /** Identifies a copy, also in addresses. */
   key: string
@@ -18,10 +17,16 @@ export type Section = Readonly<{ key: string; row: PanelData | null; scope: Scop
 
 /** Limit of panels, because a file could request millions. */
 const panelsMax = 500
-const columns = 24
 
-/** @returns isCut: there are more panels than are shown. */
-export function arranged(panels: readonly PanelData[], scope: Scope): Readonly<{ sections: readonly Section[]; isCut: boolean }> {
+/**
+ * @param copiesMax of each repeated panel or row.
+ * @returns isCut: there are more panels than are shown.
+ */
+export function arranged(
+  panels: readonly PanelData[],
+  scope: Scope,
+  copiesMax = Infinity,
+): Readonly<{ sections: readonly Section[]; isCut: boolean }> {
   const groups: { row: PanelData | null; panels: PanelData[] }[] = [{ row: null, panels: [] }]
   for (const panel of panels) {
     if (panel.kind === 'row') groups.push({ row: panel, panels: [] })
@@ -31,13 +36,13 @@ export function arranged(panels: readonly PanelData[], scope: Scope): Readonly<{
   let [count, isCut] = [0, false]
   for (const [at, group] of groups.entries()) {
     if (group.row === null && group.panels.length === 0) continue
-    for (const copy of copiesFor(group.row?.repeat ?? '', scope)) {
-      const all = group.panels.flatMap((panel) => copiesOf(panel, { ...scope, ...copy.scope }, copy.scope, copy.key))
+    for (const copy of copiesFor(group.row?.repeat ?? '', scope).slice(0, copiesMax)) {
+      const all = group.panels.flatMap((panel) => copiesOf(panel, { ...scope, ...copy.scope }, copy.scope, copy.key, copiesMax))
       const room = all.slice(0, Math.max(0, panelsMax - count))
       isCut ||= room.length < all.length
       count += room.length
       if (room.length === 0 && all.length > 0) continue
-      const placed = withoutOverlaps(room)
+      const placed = compacted(room)
       const height = Math.max(0, largest(placed.map(({ place: [, y, , h] }) => y + h)))
       sections.push({ key: `${at}${copy.key}`, row: group.row, scope: copy.scope, panels: placed, height })
     }
@@ -56,11 +61,11 @@ function copiesFor(name: string, scope: Scope): readonly Copy[] {
   return values.map((value) => ({ key: `-${value}`, scope: { [name]: { ...held, chosen: [value] } satisfies Held } }))
 }
 
-function copiesOf(panel: PanelData, scope: Scope, own: Scope, prefix: string): readonly Placed[] {
-  const copies = copiesFor(panel.repeat, scope)
+function copiesOf(panel: PanelData, scope: Scope, own: Scope, prefix: string, copiesMax: number): readonly Placed[] {
+  const copies = copiesFor(panel.repeat, scope).slice(0, copiesMax)
   const [x, y, width, height] = panel.place
   const perRow = Math.min(copies.length, Math.max(1, panel.maxPerRow))
-  const each = Math.floor(columns / perRow)
+  const each = Math.floor(gridColumns / perRow)
   return copies.map((copy, i) => ({
     key: `${panel.id}${prefix}${copy.key}`,
     panel,
@@ -72,20 +77,4 @@ function copiesOf(panel: PanelData, scope: Scope, own: Scope, prefix: string): r
           ? [x, y + i * height, width, height]
           : [(i % perRow) * each, y + Math.floor(i / perRow) * height, each, height],
   }))
-}
-
-/** From top to bottom, moves each panel up until it touches another one, or down until it covers none. */
-function withoutOverlaps(panels: readonly Placed[]): readonly Placed[] {
-  /** The first free line of each column. */
-  const free = new Array<number>(columns).fill(0)
-  return panels
-    .toSorted((a, b) => a.place[1] - b.place[1] || a.place[0] - b.place[0])
-    .map((one) => {
-      const width = Math.max(1, Math.min(columns, Math.round(one.place[2])))
-      const x = Math.max(0, Math.min(columns - width, Math.round(one.place[0])))
-      const height = Math.max(1, Math.min(200, Math.round(one.place[3])))
-      const y = largest(free.slice(x, x + width))
-      free.fill(y + height, x, x + width)
-      return { ...one, place: [x, y, width, height] as const }
-    })
 }

@@ -1,14 +1,18 @@
 // The rows and panels of a dashboard.
+import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
 import { Button, Problem } from '../parts/elements.tsx'
 import { useAnnotations } from './annotations.ts'
-import { arranged, type Section } from './arrange.ts'
+import { arranged, type Placed, type Section } from './arrange.ts'
 import { usePageMarks } from './page-marks.ts'
 import { Panel } from './panels/panel.tsx'
 import type { Shown } from './queries.ts'
 import { durationMs } from './times.ts'
 import { readable, type Scope } from './variables/variables.ts'
+
+/** Returns the editor's buttons for a panel. */
+export type ToolsOf = (placed: Placed, section: Section) => ComponentChildren
 
 type PanelsProps = Readonly<{
   dashboard: DashboardData
@@ -23,11 +27,13 @@ type PanelsProps = Readonly<{
   /** Whether the page has nothing but the maximized panel. */
   isSolo: boolean
   isOffline: boolean
+  /** Null unless the dashboard is being edited. */
+  toolsOf: ToolsOf | null
   link: (panel: string) => string
   set: (values: Readonly<Record<string, string | null>>, replace?: boolean) => void
 }>
 
-export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, viewed, isSolo, isOffline, link, set }: PanelsProps) {
+export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, viewed, isSolo, isOffline, link, toolsOf, set }: PanelsProps) {
   const place = useRef<HTMLDivElement>(null)
   const [widthPx, setWidth] = useState(0)
   useEffect(() => {
@@ -40,7 +46,9 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
     watch.observe(box)
     return () => watch.disconnect()
   }, [])
-  const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope), [dashboard, scope])
+  // The editor shows repeated panels once, because only the first has a place in the file
+  const copiesMax = toolsOf === null ? Infinity : 1
+  const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope, copiesMax), [dashboard, scope, copiesMax])
   const marks = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
@@ -58,7 +66,7 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
     isOffline,
     link,
     zoom: (startMs: number, endMs: number) => set({ from: String(Math.round(startMs)), to: String(Math.round(endMs)) }),
-    view: isSolo ? null : (key: string) => set({ viewPanel: key === '' ? null : key }),
+    view: isSolo || toolsOf !== null ? null : (key: string) => set({ viewPanel: key === '' ? null : key }),
   }
   return (
     <div ref={place} class="panels">
@@ -71,10 +79,22 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
         ) : (
           sections.map((section) => (
             <Row key={section.key} section={section} scope={scope}>
-              {(isOpen) => isOpen && section.panels.map((placed) => <Panel key={placed.key} placed={placed} {...shared} isAlone={false} />)}
+              {(isOpen) =>
+                isOpen &&
+                section.panels.map((placed) => (
+                  <Panel
+                    key={`${placed.panel.path} ${placed.key}`}
+                    placed={placed}
+                    {...shared}
+                    isAlone={false}
+                    tools={toolsOf?.(placed, section)}
+                  />
+                ))
+              }
             </Row>
           ))
         ))}
+      {all.length === 0 && <p class="empty">This dashboard has no panels yet.</p>}
       {isCut && <p class="notice">There are more panels than can be shown: choose fewer values above.</p>}
     </div>
   )
@@ -88,7 +108,7 @@ function Row({
 }: {
   section: Section
   scope: Scope
-  children: (isOpen: boolean) => preact.ComponentChildren
+  children: (isOpen: boolean) => ComponentChildren
 }) {
   const [isOpen, setOpen] = useState(row?.isCollapsed !== true)
   const hasTitle = row !== null && !row.isTransparent

@@ -1,4 +1,5 @@
 // An open dashboard: its controls and panels. The URL contains the time range, variables and a maximized panel, with Grafana's names.
+import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
 import { go } from '../address.ts'
@@ -8,7 +9,7 @@ import { Problem } from '../parts/elements.tsx'
 import { zoneNamed } from '../text.ts'
 import { MarksControl, TimeControls, VariableControl } from './controls.tsx'
 import { useDisplayMode } from './display-mode.ts'
-import { Panels } from './grid.tsx'
+import { Panels, type ToolsOf } from './grid.tsx'
 import { followed } from './links.ts'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
@@ -25,9 +26,16 @@ function shownTime(from: string, to: string, now: number): Shown {
   return { startMs: Math.min(startMs, endMs - 1000), endMs, isRelative: from.startsWith('now') && to.startsWith('now') }
 }
 
-type Props = Readonly<{ dashboard: DashboardData; parameters: URLSearchParams }>
+type Props = Readonly<{
+  dashboard: DashboardData
+  parameters: URLSearchParams
+  /** A button beside the title. */
+  action?: ComponentChildren
+  /** While the dashboard is edited: the editor's bar, which stays in view, and its buttons for each panel. */
+  editor?: Readonly<{ bar: ComponentChildren; toolsOf: ToolsOf }>
+}>
 
-export function Dashboard({ dashboard, parameters }: Props) {
+export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const read = (name: 'from' | 'to' | 'refresh'): string => parameters.get(name) ?? dashboard[name]
   const [from, to, refresh] = [read('from'), read('to'), read('refresh')]
   const [now, setNow] = useState(nowMs)
@@ -69,6 +77,7 @@ export function Dashboard({ dashboard, parameters }: Props) {
   const mode = useDisplayMode(parameters, () => set({ kiosk: null }))
   const outage = useOutage()
   const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
+  const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
   const zone = parameters.get('timezone') ?? ''
   return (
     <>
@@ -78,12 +87,14 @@ export function Dashboard({ dashboard, parameters }: Props) {
             <span class="dashboard-title">
               {mode === '' && <a href="dashboards">‹ All</a>}
               <h1 title={dashboard.description || dashboard.title}>{dashboard.title}</h1>
+              {mode === '' && action}
             </span>
             {mode !== 'kiosk' && (
               <TimeControls from={from} to={to} refresh={refresh} shown={shown} set={set} again={() => setNow(nowMs())} />
             )}
           </div>
         )}
+        {editor?.bar}
         {outage !== '' && (
           <p class="problem outage" role="alert">
             {outage}
@@ -127,7 +138,8 @@ export function Dashboard({ dashboard, parameters }: Props) {
           hasMarks={hasMarks}
           shown={shown}
           time={time}
-          viewed={(mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''}
+          viewed={editor === undefined ? viewed : ''}
+          toolsOf={editor?.toolsOf ?? null}
           isSolo={mode === 'solo'}
           isOffline={outage !== ''}
           link={link}

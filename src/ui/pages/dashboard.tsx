@@ -1,12 +1,14 @@
 // /dashboard?uid=…: loads one dashboard, and follows the changes of its file.
-import { useEffect, useMemo } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DashboardData } from '../../../protocols/http/dashboards.ts'
 import { go, useAddress } from '../address.ts'
 import { valuesForLabels } from '../dashboard/variables/options.ts'
 import { Dashboard } from '../dashboard/view.tsx'
+import { editsDashboards, useFlags } from '../flags.ts'
+import { useLater } from '../later.ts'
 import { useApi } from '../load.ts'
 import { useOutage } from '../outage.ts'
-import { Problem } from '../parts/elements.tsx'
+import { Button, Problem } from '../parts/elements.tsx'
 
 /** An unchanged dashboard costs a response with status 304. */
 const pollEveryMs = 10_000
@@ -14,7 +16,7 @@ const pollEveryMs = 10_000
 export default function DashboardPage() {
   const { parameters } = useAddress()
   const uid = parameters.get('uid') ?? ''
-  const { answer, problem } = useApi<DashboardData>(uid === '' ? '' : 'api/promhive/dashboard', { uid }, pollEveryMs)
+  const { answer, problem, again } = useApi<DashboardData>(uid === '' ? '' : 'api/promhive/dashboard', { uid }, pollEveryMs)
   // An unchanged dashboard stays the same object, so that nothing is drawn again
   const content = useMemo(() => JSON.stringify(answer?.data), [answer])
   const dashboard = useMemo(() => answer?.data, [content])
@@ -24,13 +26,18 @@ export default function DashboardPage() {
   return (
     <>
       {outage === '' && <Problem text={problem} />}
-      <Opened key={`${uid} ${parameters.get('timezone')}`} dashboard={dashboard} parameters={parameters} />
+      {dashboard.conflict !== undefined && (
+        <p class="notice">This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.</p>
+      )}
+      <Opened key={`${uid} ${parameters.get('timezone')}`} dashboard={dashboard} parameters={parameters} reload={again} />
     </>
   )
 }
 
+type OpenedProps = Readonly<{ dashboard: DashboardData; parameters: URLSearchParams; reload: () => void }>
+
 /** The dashboard after loading. Links from an alert contain its labels, which set the variables with the same names. */
-function Opened({ dashboard, parameters }: { dashboard: DashboardData; parameters: URLSearchParams }) {
+function Opened({ dashboard, parameters, reload }: OpenedProps) {
   const labels = Object.fromEntries([...parameters].flatMap(([name, value]) => (name.startsWith('label-') ? [[name.slice(6), value]] : [])))
   const hasLabels = Object.keys(labels).length > 0
   useEffect(() => {
@@ -39,5 +46,36 @@ function Opened({ dashboard, parameters }: { dashboard: DashboardData; parameter
     for (const [name, value] of valuesForLabels(dashboard.variables, labels)) next.set(`var-${name}`, value)
     go('dashboard', next, true)
   }, [hasLabels])
-  return hasLabels ? null : <Dashboard dashboard={dashboard} parameters={parameters} />
+  return hasLabels ? null : <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
+}
+
+/** Loads the editor if the URL has `edit`. */
+function Editable({ dashboard, parameters, reload }: OpenedProps) {
+  const mayEdit = editsDashboards(useFlags())
+  const { uid, readOnly } = dashboard
+  const isEditing = mayEdit && readOnly === '' && parameters.has('edit')
+  const [isCopying, setCopying] = useState(false)
+  const Editor = useLater(isEditing, async () => (await import('../dashboard/editing/edit-mode.tsx')).Editor)
+  const Copy = useLater(isCopying, async () => (await import('../dashboard/editing/create.tsx')).CopyDashboard)
+  const setEditing = (isOn: boolean): void => {
+    const next = new URLSearchParams(location.search)
+    if (isOn) next.set('edit', '1')
+    else next.delete('edit')
+    go('dashboard', next, true)
+  }
+  if (isEditing && Editor !== null) return <Editor uid={uid} parameters={parameters} close={() => (reload(), setEditing(false))} />
+  const action =
+    readOnly === '' ? (
+      <Button onClick={() => setEditing(true)}>Edit</Button>
+    ) : (
+      <Button title={`This dashboard cannot be changed: ${readOnly}`} onClick={() => setCopying(true)}>
+        Save a copy
+      </Button>
+    )
+  return (
+    <>
+      <Dashboard dashboard={dashboard} parameters={parameters} action={mayEdit && action} />
+      {isCopying && Copy !== null && <Copy dashboard={dashboard} close={() => setCopying(false)} />}
+    </>
+  )
 }

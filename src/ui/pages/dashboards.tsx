@@ -1,8 +1,11 @@
 // /dashboards: all dashboards of this server by folder, with filters for titles and tags.
+import { useState } from 'preact/hooks'
 import type { DashboardList, ListedDashboard } from '../../../protocols/http/dashboards.ts'
 import { useChoices, useParameter } from '../address.ts'
+import { editsDashboards, useFlags } from '../flags.ts'
+import { useLater } from '../later.ts'
 import { useApi } from '../load.ts'
-import { Chips, Filter, matches, Problem } from '../parts/elements.tsx'
+import { Button, Chips, Filter, matches, Problem } from '../parts/elements.tsx'
 import { countText } from '../text.ts'
 
 const tagsMax = 20
@@ -11,6 +14,7 @@ export default function DashboardsPage() {
   const [search, setSearch] = useParameter('search')
   const [tags, toggleTag] = useChoices('tag')
   const { answer, problem } = useApi<DashboardList>('api/promhive/dashboards', {}, 30_000)
+  const mayEdit = editsDashboards(useFlags())
   const all = answer?.data.dashboards ?? []
   const found = all.filter((one) => matches(search, `${one.title} ${one.folder} ${one.tags.join(' ')}`))
   const shown = found.filter((one) => tags.every((tag) => one.tags.includes(tag)))
@@ -26,6 +30,7 @@ export default function DashboardsPage() {
         <h1>Dashboards</h1>
         <Filter value={search} set={setSearch} what="dashboards by title, folder or tag" />
         <span class="hint">{answer !== null && `${countText(shown.length)} dashboards`}</span>
+        {mayEdit && <Create />}
       </div>
       {chips.length > 1 && (
         <div class="bar">
@@ -67,6 +72,21 @@ export default function DashboardsPage() {
         </details>
       )}
     </>
+  )
+}
+
+function Create() {
+  const [wanted, setWanted] = useState<'NewDashboard' | 'ImportDashboard' | null>(null)
+  const dialogs = useLater(wanted !== null, () => import('../dashboard/editing/create.tsx'))
+  const Dialog = wanted === null ? undefined : dialogs?.[wanted]
+  return (
+    <div class="links push">
+      <Button onClick={() => setWanted('ImportDashboard')}>Import</Button>
+      <Button class="main" onClick={() => setWanted('NewDashboard')}>
+        New dashboard
+      </Button>
+      {Dialog !== undefined && <Dialog close={() => setWanted(null)} />}
+    </div>
   )
 }
 

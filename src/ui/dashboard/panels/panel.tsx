@@ -1,4 +1,5 @@
 // A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
+import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { clockText } from '../../text.ts'
 import { ChosenLinks, type LinkChoice } from './data-links.tsx'
@@ -32,6 +33,8 @@ type Props = Readonly<{
   /** Whether the server cannot be reached. */
   isOffline: boolean
   isAlone: boolean
+  /** The editor's buttons. */
+  tools?: ComponentChildren
 }>
 
 const nothing: PanelAnswer = { asks: [], frames: [], items: [], problems: [], isCut: false }
@@ -72,6 +75,7 @@ export function Panel(props: Props) {
         )}
         {happened.count > 0 && <span class="quiet small">{happened.count} restarts, versions and alerts</span>}
         {isStale && <span class="state warning small">data of {clockText(answeredMs)}</span>}
+        {props.tools}
         <Menu
           title={title}
           answer={found}

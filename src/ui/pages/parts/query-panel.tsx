@@ -15,6 +15,7 @@ import { inputTime, TimeRange } from '../../parts/time-range.tsx'
 import { readResolution, stepOf } from '../../resolution.ts'
 import { isOn } from '../../settings.ts'
 import { countText, durationText, readDuration } from '../../text.ts'
+import { AddToDashboard } from './query-add.tsx'
 import { useQueries, type Asked } from './query-answers.ts'
 import type { DashboardVariables } from './query-variables.tsx'
 import { Results } from './query-results.tsx'
@@ -117,6 +118,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
             Saved …
           </Button>
           <CopyLink />
+          <AddToDashboard exprs={typed} />
         </div>
       </form>
       <div class="bar">

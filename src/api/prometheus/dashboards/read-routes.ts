@@ -1,11 +1,12 @@
-// Dashboards for the web application: the list, and single dashboards, either for display or as a file for Grafana.
+// Dashboards for the web application: the list, and single dashboards, for display, as a file for Grafana, or as they were written.
 import { createHash } from 'node:crypto'
-import type { RuleGroupStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
-import type { DashboardData, DashboardList } from '../../../protocols/http/dashboards.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { success } from '../edge/envelope.ts'
-import type { Route } from '../edge/routes.ts'
-import type { EdgeOf } from './prometheus-edge.ts'
+import type { RuleGroupStatus, TargetMetadata } from '../../../../protocols/bus/status.ts'
+import type { DashboardData, DashboardList } from '../../../../protocols/http/dashboards.ts'
+import type { Matcher } from '../../../model/matcher.ts'
+import { success } from '../../edge/envelope.ts'
+import type { Route } from '../../edge/routes.ts'
+import type { DashboardEditing } from './edit-routes.ts'
+import type { EdgeOf } from '../prometheus-edge.ts'
 
 /** The data that decides which built-in dashboards exist, and what they contain. */
 export type DashboardSource = Readonly<{
@@ -22,6 +23,10 @@ export interface DashboardsBackend {
   open(uid: string): Promise<DashboardData>
   /** The dashboard as a file for Grafana. */
   file(uid: string): Promise<string>
+  /** The dashboard's JSON as it was written, and its ETag without quotes. */
+  source(uid: string): Promise<Readonly<{ text: string; version: string }>>
+  /** Null without --web.enable-dashboard-editing. */
+  readonly editing: (() => Promise<DashboardEditing>) | null
   /** The same files, with built-in dashboards for other data. */
   over(source: DashboardSource): DashboardsBackend
 }
@@ -56,6 +61,15 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
           .slice(0, 22)}"`
         const headers = { ETag: tag, 'Cache-Control': 'no-cache' }
         return header('if-none-match') === tag ? { status: 304, contentType: '', body: '', headers } : { ...response, headers }
+      },
+    },
+    {
+      ...own,
+      path: '/api/promhive/dashboard/source',
+      right: 'read',
+      handler: async ({ form }) => {
+        const { text, version } = await dashboards.source(form.first('uid'))
+        return { status: 200, contentType: 'application/json', body: text, headers: { ETag: `"${version}"`, 'Cache-Control': 'no-store' } }
       },
     },
   ]

@@ -1,0 +1,134 @@
+// Editing dashboards: previews of edits, saving and deleting, and earlier versions. All tenants share the dashboards, so none of these
+// routes accepts a request with a scope.
+import type { DashboardChange, DashboardEdit, DraftData, DraftRequest, VersionData } from '../../../../protocols/http/dashboard-edits.ts'
+import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
+import { utf8Text } from '../../../base/bytes.ts'
+import { messageOf, PromhiveError } from '../../../base/errors.ts'
+import { limits } from '../../../base/limits.ts'
+import { count, fail, flag, list, object, text, withDefault, type Shape } from '../../../base/shape.ts'
+import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
+import { badRequest } from '../../edge/form.ts'
+import { readBody } from '../../edge/read-body.ts'
+import type { ApiRequest, Route } from '../../edge/routes.ts'
+import type { EdgeOf } from '../prometheus-edge.ts'
+
+export interface DashboardEditing {
+  draft(request: DraftRequest): DraftData
+  /** Returns the new version. Throws CONFLICT if the dashboard is not as expected. */
+  change(change: DashboardChange): Promise<string>
+  versions(uid: string): readonly VersionData[]
+  text(uid: string, version: string): string
+}
+
+type Edge = EdgeOf<Readonly<{ dashboards: Readonly<{ editing: (() => Promise<DashboardEditing>) | null }> }>>
+
+/** A dashboard's text as a JSON string, and an edit of the same size. */
+const draftBytesMax = 4 * limits.dashboardBytesMax
+const editsMax = 100
+
+export function dashboardEditRoutes({ backend }: Edge): Route[] {
+  const route = (
+    method: string,
+    name: string,
+    handle: (editing: DashboardEditing, request: ApiRequest) => ApiResponse | Promise<ApiResponse>,
+  ): Route => ({
+    methods: [method],
+    path: `/api/promhive/dashboard/${name}`,
+    right: 'edit',
+    api: true,
+    serverOnly: true,
+    ownBody: true,
+    handler: async (request) => {
+      const { editing } = backend.dashboards
+      if (editing === null) throw new PromhiveError('FORBIDDEN', 'cannot edit dashboards: the server needs --web.enable-dashboard-editing')
+      return handle(await editing(), request)
+    },
+  })
+  const draft = route('POST', 'draft', async (editing, request) => success(editing.draft(draftOf(await bodyOf(request, draftBytesMax)))))
+  return [
+    { ...draft, readsOnly: true },
+    route('PUT', 'source', change),
+    route('DELETE', 'source', change),
+    route('GET', 'versions', (editing, { form }) => {
+      const [uid, version] = [form.first('uid'), form.first('version')]
+      return version === ''
+        ? success(editing.versions(uid))
+        : { status: 200, contentType: 'application/json', body: editing.text(uid, version) }
+    }),
+  ]
+}
+
+async function change(editing: DashboardEditing, request: ApiRequest): Promise<ApiResponse> {
+  const { method, form, header, caller, audited } = request
+  // Proxies that compress responses mark their ETags as weak
+  const expected = /^(?:W\/)?"?(\w+)"?$/.exec(header('if-match').trim())?.[1] ?? null
+  if (expected === null && (method === 'DELETE' || header('if-none-match') !== '*'))
+    return failure(
+      428,
+      'bad_data',
+      'cannot change the dashboard: send If-Match with the ETag of its source, or If-None-Match: * for a new one',
+    )
+  const text = method === 'DELETE' ? null : await bodyOf(request, limits.dashboardBytesMax)
+  if (expected !== null) audited['replaces'] = expected
+  const version = await editing.change({
+    uid: form.first('uid'),
+    text,
+    expected,
+    resolves: form.first('resolve') === '1',
+    author: caller?.name ?? '',
+  })
+  if (text === null) return success({ version })
+  audited['version'] = version
+  return { ...success({ version }), headers: { ETag: `"${version}"` } }
+}
+
+async function bodyOf({ raw }: ApiRequest, bytesMax: number): Promise<string> {
+  const body = await readBody(raw, bytesMax)
+  if (body === null) throw new PromhiveError('TOO_LARGE', `cannot read the dashboard: a file may have ${limits.dashboardBytesMax} bytes`)
+  try {
+    return utf8Text(body.bytes)
+  } catch {
+    throw badRequest('cannot read the dashboard: it is not in UTF-8')
+  } finally {
+    body.release()
+  }
+}
+
+const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)
+const threshold = object({
+  color: text,
+  value: (value, at) => (value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')),
+})
+const place: Shape<Place> = (value, at) => (list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers'))
+
+const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
+  dashboard: object({ title: optional(text), uid: optional(text), tags: optional(list(text)) }),
+  add: object({ title: text, type: text, unit: text, exprs: atMost(editsMax, text) }),
+  panel: object({ path: text, title: optional(text), type: optional(text), unit: optional(text), thresholds: optional(list(threshold)) }),
+  query: object({ path: text, index: count, expr: optional(text), legend: optional(text) }),
+  removeQuery: object({ path: text, index: count }),
+  json: object({ path: text, json: text }),
+  place: object({ path: text, place }),
+  duplicate: object({ path: text }),
+  remove: object({ path: text }),
+  variable: object({ name: text, query: text, isMulti: flag }),
+  removeVariable: object({ name: text }),
+}
+
+function atMost<T>(most: number, item: Shape<T>): Shape<T[]> {
+  return (value, at) => (Array.isArray(value) && value.length > most ? fail(at, `more than ${most} items`) : list(item)(value, at))
+}
+
+const edit: Shape<DashboardEdit> = (value, at) => {
+  const { kind } = object({ kind: text })(value, at)
+  if (!Object.hasOwn(editShapes, kind)) fail(`${at}.kind`, 'unknown')
+  return { ...editShapes[kind as DashboardEdit['kind']](value, at), kind } as DashboardEdit
+}
+
+function draftOf(body: string): DraftRequest {
+  try {
+    return object({ text, edits: atMost(editsMax, edit), path: withDefault(text, '') })(JSON.parse(body), '')
+  } catch (thrown) {
+    throw badRequest(`cannot read the edits: ${messageOf(thrown)}`)
+  }
+}

@@ -1,0 +1,179 @@
+// Applies edits to the text of a dashboard, so that only the lines of the changed values differ.
+import type { DashboardEdit, DraftRequest, EditedPanel } from '../../../protocols/http/dashboard-edits.ts'
+import type { ThresholdData } from '../../../protocols/http/dashboards.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { limits } from '../../base/limits.ts'
+import { documentsOf, withoutBom } from '../documents.ts'
+import { recordOf, recordsOf, textOf, type Json } from '../json.ts'
+import { ClassicFormat } from './classic-format.ts'
+import { cannotEdit, mutable, objectAt, type EditablePanel, type Format, type Mutable } from './format.ts'
+import { checkDepth, patched } from './json-patch.ts'
+import { ResourceFormat } from './resource-format.ts'
+
+const emptyDashboard = {
+  uid: '',
+  title: 'New dashboard',
+  tags: [],
+  schemaVersion: 39,
+  graphTooltip: 1,
+  refresh: '1m',
+  time: { from: 'now-1h', to: 'now' },
+  templating: { list: [{ name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' }] },
+  panels: [],
+}
+
+/** The dashboard in a text, in the classic format. @throws PromhiveError DECODE or TOO_LARGE. */
+export function dashboardIn(text: string): Json {
+  if (Buffer.byteLength(text) > limits.dashboardBytesMax)
+    throw new PromhiveError('TOO_LARGE', `cannot edit the dashboard: it has more than ${limits.dashboardBytesMax} bytes`)
+  checkDepth(text)
+  return documentsOf(text, 'the text')[0]!.dashboard
+}
+
+/** @throws PromhiveError BAD_REQUEST, DECODE or TOO_LARGE. */
+export function edited(request: DraftRequest): Readonly<{ text: string; panel: EditedPanel | null }> {
+  const text = request.text || `${JSON.stringify(emptyDashboard, null, 2)}\n`
+  dashboardIn(text)
+  const json = mutable(JSON.parse(withoutBom(text)))
+  const file = fileOf(json)
+  let { path } = request
+  for (const edit of request.edits) path = apply(file, edit) ?? path
+  return { text: request.edits.length === 0 ? text : patched(text, json), panel: path === '' ? null : described(file.format, path) }
+}
+
+/** `root` is the dashboard itself. `metadata` is that of a resource around it, which then has the uid. */
+type File = Readonly<{ root: Mutable; format: Format; metadata: Mutable | null }>
+
+/** Unwraps a file in the same way as documents.ts. */
+function fileOf(json: Mutable, metadata: Mutable | null = null): File {
+  if (Object.keys(recordOf(json['dashboard'])).length > 0) return fileOf(mutable(json['dashboard']))
+  if (Object.keys(recordOf(json['spec'])).length > 0)
+    return fileOf(mutable(json['spec']), 'metadata' in json ? objectAt(json, 'metadata') : null)
+  return { root: json, metadata, format: 'elements' in json && 'layout' in json ? new ResourceFormat(json) : new ClassicFormat(json) }
+}
+
+/** Returns the path of the panel that the edit has added or moved, or '' if paths have changed. */
+function apply({ root, format, metadata }: File, edit: DashboardEdit): string | undefined {
+  switch (edit.kind) {
+    case 'dashboard':
+      if (edit.title !== undefined) root['title'] = edit.title
+      if (edit.tags !== undefined) root['tags'] = edit.tags
+      if (edit.uid !== undefined && metadata !== null) metadata['name'] = edit.uid
+      if (edit.uid !== undefined && (metadata === null || 'uid' in root)) format.setUid(edit.uid)
+      return undefined
+    case 'add': {
+      const path = format.add()
+      const panel = format.panel(path)
+      for (const [index, expr] of edit.exprs.entries()) queryAt(panel, index)['expr'] = expr
+      changePanel(panel, { title: edit.title, type: edit.type, unit: edit.unit || undefined })
+      return path
+    }
+    case 'panel':
+      changePanel(format.panel(edit.path), edit)
+      return undefined
+    case 'query': {
+      const query = queryAt(format.panel(edit.path), edit.index)
+      if (edit.expr !== undefined) query['expr'] = edit.expr
+      if (edit.legend !== undefined) query['legendFormat'] = edit.legend
+      return undefined
+    }
+    case 'removeQuery':
+      format.panel(edit.path).removeQuery(edit.index)
+      return undefined
+    case 'json':
+      replaceJson(format.panel(edit.path).json, edit.json)
+      return undefined
+    case 'place': {
+      const path = format.place(edit.path, edit.place)
+      return path === edit.path ? undefined : path
+    }
+    case 'duplicate':
+      return format.duplicate(edit.path)
+    case 'remove':
+      format.remove(edit.path)
+      return ''
+    case 'variable': {
+      if (!/^[a-zA-Z]\w*$/.test(edit.name))
+        throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
+      const variable = format.setVariable(edit.name, edit.query)
+      if ((variable['multi'] === true) !== edit.isMulti) Object.assign(variable, { multi: edit.isMulti, includeAll: edit.isMulti })
+      return undefined
+    }
+    case 'removeVariable':
+      format.removeVariable(edit.name)
+      return undefined
+  }
+}
+
+function changePanel(
+  panel: EditablePanel,
+  { title, type, unit, thresholds }: Omit<Extract<DashboardEdit, { kind: 'panel' }>, 'kind' | 'path'>,
+): void {
+  if (title !== undefined) panel.setTitle(title)
+  if (type !== undefined && type !== panel.type) changeType(panel, type)
+  if (unit !== undefined) panel.setUnit(unit)
+  if (thresholds !== undefined) setThresholds(panel, thresholds)
+}
+
+/** Tables need the newest value of each series as a row, and heat maps need buckets. All other kinds need series. */
+const queryFormats: ReadonlyMap<string, Json> = new Map([
+  ['table', { format: 'table', instant: true, range: false }],
+  ['heatmap', { format: 'heatmap', instant: undefined, range: undefined }],
+])
+
+function changeType(panel: EditablePanel, type: string): void {
+  const needsSeries = queryFormats.has(panel.type) || type === 'timeseries' || type === 'state-timeline'
+  const wanted = queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
+  for (const { spec } of panel.queries) Object.assign(spec, wanted)
+  panel.type = type
+  // Without thresholds, these kinds show all values from 80 on in red
+  if (['stat', 'gauge', 'bargauge'].includes(type))
+    panel.fieldDefaults()['thresholds'] ??= { mode: 'absolute', steps: [{ color: 'green', value: null }] }
+}
+
+function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): void {
+  const defaults = panel.fieldDefaults()
+  const thresholds = objectAt(defaults, 'thresholds')
+  const before = recordsOf(thresholds['steps'])
+  thresholds['mode'] ??= 'absolute'
+  thresholds['steps'] = steps
+    .toSorted((a, b) => (a.value ?? -Number.MAX_VALUE) - (b.value ?? -Number.MAX_VALUE))
+    .map((step, i) => ({ ...before[i], ...step }))
+  // Without a style, a graph does not show its thresholds
+  if (panel.type !== 'timeseries' || steps.length < 2) return
+  const style = objectAt(defaults, 'custom', 'thresholdsStyle')
+  if ((style['mode'] ?? 'off') === 'off') style['mode'] = 'dashed'
+}
+
+function queryAt(panel: EditablePanel, index: number): Mutable {
+  const { queries } = panel
+  if (index < queries.length) return queries[index]!.spec
+  const refs = new Set(queries.map(({ ref }) => ref))
+  panel.addQuery('ABCDEFGHIJKLMNOPQRSTUVWXYZ'.split('').find((letter) => !refs.has(letter)) ?? `Q${index}`)
+  return Object.assign(panel.queries.at(-1)!.spec, queryFormats.get(panel.type))
+}
+
+function replaceJson(panel: Mutable, text: string): void {
+  checkDepth(text)
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch (thrown) {
+    throw cannotEdit(`the panel's JSON is invalid: ${messageOf(thrown)}`)
+  }
+  if (value !== recordOf(value)) throw cannotEdit("the panel's JSON must be an object")
+  for (const key of Object.keys(panel)) delete panel[key]
+  Object.defineProperties(panel, Object.getOwnPropertyDescriptors(value))
+}
+
+/** Null if there is no such panel, for example after the edit that added it was undone. */
+function described(format: Format, path: string): EditedPanel | null {
+  try {
+    const { type, queries, json } = format.panel(path)
+    const texts = queries.map(({ ref, spec }) => ({ ref, expr: textOf(spec['expr']), legend: textOf(spec['legendFormat']) }))
+    return { path, type, queries: texts, json: JSON.stringify(json, null, 2) }
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError) return null
+    throw thrown
+  }
+}

@@ -1,0 +1,19 @@
+// Panels are copied and reordered when a file is converted. Each copy carries the path of its original, by which edits find that.
+import { listOf, recordOf, type Json } from './json.ts'
+
+/** A symbol survives copies by spreading, but cannot come from a file or end up in one. */
+const key = Symbol('path')
+type Marked = Json & Readonly<{ [key]?: string }>
+
+export const withPath = (panel: Json, path: string): Marked => ({ ...panel, [key]: path })
+
+/** '' for a panel that is not in the file. */
+export const pathOf = (panel: Marked): string => panel[key] ?? ''
+
+/** The objects in the list `owner[name]`, with their paths. Those that already have a path keep it. */
+export function childrenOf(owner: Json, name: string): readonly Json[] {
+  const prefix = pathOf(owner) === '' ? name : `${pathOf(owner)}/${name}`
+  return listOf(owner[name]).flatMap((one, i) =>
+    typeof one === 'object' && one !== null ? [withPath(recordOf(one), pathOf(recordOf(one)) || `${prefix}/${i}`)] : [],
+  )
+}

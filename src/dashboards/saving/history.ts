@@ -1,0 +1,160 @@
+// The last versions of saved dashboards. Each version names those that it replaced, so the histories of two nodes can be merged, and
+// saves that did not know of each other can be detected.
+//
+//   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …] }, the newest first
+//   ‹directory›/‹name›/‹hash›.json    a text; it is written before the index that refers to it
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { count, flag, list, object, text, textOf } from '../../base/shape.ts'
+import { xxhash64 } from '../../base/xxhash64.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
+
+export type Version = Readonly<{
+  id: string
+  parents: readonly string[]
+  /** Larger than that of all parents. */
+  generation: number
+  /** Of its text; '' for a deletion. */
+  hash: string
+  author: string
+  /** Whether it was found in the file, and not saved through the server. */
+  isFromFile: boolean
+  timeMs: number
+}>
+
+export const versionsKept = 20
+const indexVersion = 1
+
+export const hashOf = (bytes: Uint8Array): string => xxhash64(bytes).toString(16).padStart(16, '0')
+/** The ETag of a dashboard's text. */
+export const versionOf = (text: string): string => hashOf(utf8Bytes(text))
+
+/** A name for a file or directory that is safe on all file systems, also on those that ignore case. Different uids get different names. */
+export function nameOf(uid: string): string {
+  if (/^[a-z0-9][a-z0-9_-]{0,39}$/.test(uid)) return uid
+  return `${
+    uid
+      .toLowerCase()
+      .replace(/[^a-z0-9]+/g, '-')
+      .replace(/^-/, '')
+      .slice(0, 40) || 'dashboard'
+  }.${hashOf(utf8Bytes(uid))}`
+}
+
+export const versionsShape = list(
+  object({
+    id: text,
+    parents: list(text),
+    generation: count,
+    hash: textOf((hash) => /^([0-9a-f]{16})?$/.test(hash), 'a hash'),
+    author: text,
+    isFromFile: flag,
+    timeMs: count,
+  }),
+)
+const indexShape = object({ uid: text, versions: versionsShape })
+
+/** All nodes choose the same versions, in the same order. */
+const newest = (versions: readonly Version[]): readonly Version[] =>
+  [...new Map(versions.map((one) => [one.id, one])).values()]
+    .sort((a, b) => b.generation - a.generation || b.timeMs - a.timeMs || (a.id < b.id ? -1 : 1))
+    .slice(0, versionsKept)
+
+export class VersionHistory {
+  readonly #disk: Disk
+  readonly #directory: string
+  readonly #versions = new Map<string, readonly Version[]>()
+
+  /** @throws PromhiveError STORAGE_NEWER. */
+  constructor(disk: Disk, directory: string, logger: Logger) {
+    this.#disk = disk
+    this.#directory = directory
+    for (const name of disk.list(directory)) {
+      const path = `${directory}/${name}/index.json`
+      try {
+        if (disk.exists(path)) this.#load(path)
+      } catch (thrown) {
+        if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER') throw thrown
+        logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a dashboard')
+      }
+    }
+  }
+
+  #load(path: string): void {
+    const json: unknown = JSON.parse(utf8Text(this.#disk.read(path)))
+    if (object({ version: count })(json, '').version > indexVersion)
+      throw new PromhiveError('STORAGE_NEWER', `cannot open ${path}: a newer Promhive has written it`, { path })
+    const { uid, versions } = indexShape(json, '')
+    this.#versions.set(uid, versions)
+  }
+
+  uids(): readonly string[] {
+    return [...this.#versions.keys()].sort()
+  }
+
+  /** The newest first. */
+  versions(uid: string): readonly Version[] {
+    return this.#versions.get(uid) ?? []
+  }
+
+  /** The versions that no other one has replaced. The first is the current one; a text takes precedence over a deletion. */
+  heads(uid: string): readonly Version[] {
+    const replaced = new Set(this.versions(uid).flatMap(({ parents }) => parents))
+    return this.versions(uid)
+      .filter(({ id }) => !replaced.has(id))
+      .sort((a, b) => Number(a.hash === '') - Number(b.hash === ''))
+  }
+
+  /** @throws PromhiveError NOT_FOUND or STORAGE_CORRUPT. */
+  read(uid: string, hash: string): Uint8Array {
+    if (!this.hasText(uid, hash))
+      throw new PromhiveError('NOT_FOUND', `there is no version ${JSON.stringify(hash)} of the dashboard ${JSON.stringify(uid)}`)
+    const path = `${this.#directoryOf(uid)}/${hash}.json`
+    const bytes = this.#disk.read(path)
+    if (hashOf(bytes) !== hash)
+      throw new PromhiveError('STORAGE_CORRUPT', `cannot read a version of a dashboard: ${path} is damaged`, { path })
+    return bytes
+  }
+
+  hasText(uid: string, hash: string): boolean {
+    return hash !== '' && this.versions(uid).some((one) => one.hash === hash)
+  }
+
+  /** Adds a version that replaces all others. @param bytes null for a deletion. */
+  append(uid: string, bytes: Uint8Array | null, more: Pick<Version, 'author' | 'isFromFile' | 'timeMs'>): void {
+    const hash = bytes === null ? '' : hashOf(bytes)
+    const content = {
+      parents: this.heads(uid).map(({ id }) => id),
+      generation: (this.versions(uid)[0]?.generation ?? 0) + 1,
+      hash,
+      ...more,
+    }
+    this.add(uid, [{ id: hashOf(utf8Bytes(JSON.stringify(content))), ...content }], new Map(bytes === null ? [] : [[hash, bytes]]))
+  }
+
+  /** Those of another node's versions that this history lacks, and would keep. */
+  lacking(uid: string, versions: readonly Version[]): readonly Version[] {
+    const own = new Set(this.versions(uid).map(({ id }) => id))
+    return newest([...versions, ...this.versions(uid)]).filter(({ id }) => !own.has(id))
+  }
+
+  /** Adds versions durably, and removes the oldest. Leaves out versions whose text is neither stored nor in `texts`. */
+  add(uid: string, versions: readonly Version[], texts: ReadonlyMap<string, Uint8Array>): void {
+    const disk = this.#disk
+    const complete = this.lacking(uid, versions).filter(({ hash }) => hash === '' || texts.has(hash) || this.hasText(uid, hash))
+    if (complete.length === 0) return
+    const directory = this.#directoryOf(uid)
+    const kept = newest([...complete, ...this.versions(uid)])
+    makeDurableDirectory(disk, directory)
+    for (const [hash, bytes] of texts) replaceFile(disk, `${directory}/${hash}.json`, bytes)
+    replaceFile(disk, `${directory}/index.json`, utf8Bytes(JSON.stringify({ version: indexVersion, uid, versions: kept }, null, 1)))
+    this.#versions.set(uid, kept)
+    const needed = new Set(['index.json', ...kept.map(({ hash }) => `${hash}.json`)])
+    for (const name of disk.list(directory)) if (!needed.has(name)) disk.remove(`${directory}/${name}`)
+  }
+
+  #directoryOf(uid: string): string {
+    return `${this.#directory}/${nameOf(uid)}`
+  }
+}

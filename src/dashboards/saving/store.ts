@@ -1,0 +1,148 @@
+// Saves and deletes dashboards: checks that nobody has changed them meanwhile, and chooses their files.
+//
+//                                   a lone node                             a hive
+//   file of --web.dashboards        is replaced                             stays; a saved file takes precedence
+//   new dashboard                   goes to --web.dashboards if possible    is a saved file
+//
+// Saved files are in the data directory. In a hive, all nodes have them (actors/dashboards/replication.ts).
+import type { DashboardChange as Change, VersionData } from '../../../protocols/http/dashboard-edits.ts'
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { limits } from '../../base/limits.ts'
+import { dashboardIn, edited } from '../editing/edits.ts'
+import { textOf } from '../json.ts'
+import type { DashboardFiles, DashboardLibrary, DashboardOrigin } from '../library.ts'
+import { fileNameOf, type DashboardFolder } from './folder.ts'
+import { hashOf, nameOf, versionOf } from './history.ts'
+
+/** A directory as the library reads it, and as it is written. */
+export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DashboardFolder }>
+
+export interface Sharing {
+  /**
+   * Runs a change while no other node changes this dashboard, after fetching its newest version. Resolves when another node has the result.
+   */
+  exclusively<T>(uid: string, change: () => Promise<T>): Promise<T>
+}
+
+export type StoreDependencies = Readonly<{
+  library: Pick<DashboardLibrary, 'origin' | 'invalidate'>
+  saved: WritableFiles
+  /** --web.dashboards of a lone node; null in a hive. */
+  given: WritableFiles | null
+  /** Null outside a hive. */
+  sharing: Sharing | null
+}>
+
+/** Grafana's rule. */
+const validUid = /^[\w-]{1,40}$/
+
+export class DashboardStore {
+  readonly #deps: StoreDependencies
+  /** Changes run one after the other. */
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(deps: StoreDependencies) {
+    this.#deps = deps
+    for (const folder of this.#folders) folder.onChange = () => deps.library.invalidate()
+  }
+
+  /**
+   * Returns the new version; '' after a deletion.
+   * @throws PromhiveError CONFLICT, FORBIDDEN, BAD_REQUEST, DECODE, TOO_LARGE or UNAVAILABLE.
+   */
+  async change(change: Change): Promise<string> {
+    const { uid, text, expected } = change
+    if (expected === null && !validUid.test(uid)) throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
+    const named = text === null ? uid : textOf(dashboardIn(text)['uid'])
+    if (named !== '' && named !== uid) throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
+    const run = (): Promise<string> => this.#change(change, named !== '')
+    const result = this.#last.then(() => this.#deps.sharing?.exclusively(uid, run) ?? run())
+    this.#last = result.catch(() => {})
+    return result
+  }
+
+  /** The newest first. */
+  versions(uid: string): readonly VersionData[] {
+    return this.#folders
+      .map(({ history }) => history.versions(uid))
+      .sort((a, b) => (b[0]?.timeMs ?? 0) - (a[0]?.timeMs ?? 0))
+      .flat()
+      .map(({ hash, author, isFromFile, timeMs }) => ({ version: hash, author, isFromFile, timeMs }))
+  }
+
+  /** @throws PromhiveError NOT_FOUND. */
+  text(uid: string, version: string): string {
+    const { history } = this.#folders.find((one) => one.history.hasText(uid, version)) ?? this.#deps.saved.folder
+    return utf8Text(history.read(uid, version))
+  }
+
+  get #folders(): readonly DashboardFolder[] {
+    return [this.#deps.saved, this.#deps.given].flatMap((one) => one?.folder ?? [])
+  }
+
+  async #change(change: Change, hasUid: boolean): Promise<string> {
+    const { uid, expected, author } = change
+    const origin = await this.#origin(uid)
+    const current = origin === null ? null : versionOf(origin.text)
+    // The response to this change may have been lost
+    const isRepeated = origin?.readOnly === '' && origin.text === change.text
+    if (current !== expected && !isRepeated) throw refusal('CONFLICT', change, this.#whatHappened(change, current))
+    const conflict = this.#deps.saved.folder.conflictOf(uid)
+    if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
+    if (origin !== null && origin.readOnly !== '') throw refusal('FORBIDDEN', change, `${origin.readOnly}. Save a copy with another uid`)
+    const { files, folder, path } = origin === null ? this.#newFile(change) : this.#fileOf(change, origin)
+    // An unchanged text still resolves a conflict between nodes
+    if (isRepeated && (current !== expected || conflict === undefined)) return current!
+    // Without a uid in its text, a dashboard is known by the path of its file
+    const needsUid = !hasUid && files !== origin?.files
+    const text =
+      needsUid && change.text !== null ? edited({ text: change.text, edits: [{ kind: 'dashboard', uid }], path: '' }).text : change.text
+    const bytes = text === null ? null : utf8Bytes(text)
+    if (bytes !== null && bytes.length > limits.dashboardBytesMax)
+      throw refusal('TOO_LARGE', change, `it has more than ${limits.dashboardBytesMax} bytes`)
+    if (!folder.has(path) && folder.has('') && files.list().length >= limits.dashboardFilesMax)
+      throw refusal('TOO_LARGE', change, `there are already ${limits.dashboardFilesMax} files`)
+    folder.save(uid, path, bytes, author)
+    return bytes === null ? '' : hashOf(bytes)
+  }
+
+  async #origin(uid: string): Promise<DashboardOrigin | null> {
+    const { library } = this.#deps
+    library.invalidate()
+    try {
+      return await library.origin(uid)
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return null
+      throw thrown
+    }
+  }
+
+  #whatHappened({ uid, expected }: Change, current: string | null): string {
+    if (expected === null) return 'there is already one with this uid'
+    const last = this.versions(uid).find(({ version }) => version === (current ?? ''))
+    return `${last?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
+  }
+
+  #newFile(change: Change): WritableFiles & Readonly<{ path: string }> {
+    const { given, saved } = this.#deps
+    const name = fileNameOf(change.uid)
+    // A file of this name may hold another dashboard
+    const free = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`].find((path) => given?.folder.has(path) === false)
+    if (free !== undefined && given?.files.whyReadOnly?.('') === '') return { ...given, path: free }
+    if (saved.folder.has(name)) throw refusal('CONFLICT', change, `${saved.folder.directory}/${name} exists, and has something else in it`)
+    return { ...saved, path: name }
+  }
+
+  #fileOf(change: Change, { files, path }: DashboardOrigin): WritableFiles & Readonly<{ path: string }> {
+    const { given, saved, sharing } = this.#deps
+    if (files === given?.files) return { ...given, path }
+    if (files === saved.files && (sharing === null || path === fileNameOf(change.uid))) return { ...saved, path }
+    if (files === saved.files) throw refusal('FORBIDDEN', change, `in a hive, its file must be named ${fileNameOf(change.uid)}`)
+    if (change.text === null) throw refusal('FORBIDDEN', change, `each node has its own ${path} in --web.dashboards. Delete it there`)
+    return this.#newFile(change)
+  }
+}
+
+const refusal = (code: PromhiveError['code'], { uid, text }: Change, why: string): PromhiveError =>
+  new PromhiveError(code, `cannot ${text === null ? 'delete' : 'save'} the dashboard ${JSON.stringify(uid)}: ${why}`)

@@ -1,0 +1,54 @@
+// The dialog of the query page that adds its expressions to a dashboard, as one panel, and saves that.
+import { useState } from 'preact/hooks'
+import type { DashboardEdit } from '../../../../protocols/http/dashboard-edits.ts'
+import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
+import { goTo } from '../../address.ts'
+import { useApi } from '../../load.ts'
+import { Choice, Problem } from '../../parts/elements.tsx'
+import { remember, remembered } from '../../remembered.ts'
+import { useUnit } from '../../use-unit.ts'
+import { FormDialog, KindField, TitleInput } from './fields.tsx'
+import { dashboardLink, drafted, save, saveAsNew, sourceOf } from './requests.ts'
+
+async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
+  const { text, version } = await drafted(await sourceOf(uid))
+  await save(uid, (await drafted(text, [edit])).text, version)
+  return uid
+}
+
+export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; close: () => void }>) {
+  const { answer, problem } = useApi<DashboardList>('api/promhive/dashboards')
+  const editable = (answer?.data.dashboards ?? []).filter(({ readOnly }) => readOnly === '').sort((a, b) => a.title.localeCompare(b.title))
+  const [chosen, choose] = useState(remembered('dashboard'))
+  const uid = editable.find((one) => one.uid === chosen)?.uid ?? ''
+  const [dashboardTitle, setDashboardTitle] = useState('')
+  const [title, setTitle] = useState(exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80))
+  const [type, setType] = useState('timeseries')
+  const unit = useUnit(exprs)
+  const [savedUid, setSavedUid] = useState('')
+  const add = async (): Promise<void> => {
+    const edit = { kind: 'add', title: title.trim(), type, unit, exprs } as const
+    const saved = await (uid === '' ? saveAsNew('', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
+    remember('dashboard', saved)
+    setSavedUid(saved)
+  }
+  if (savedUid !== '')
+    return (
+      <FormDialog title="Add to dashboard" action="Open the dashboard" act={async () => goTo(dashboardLink(savedUid))} close={close}>
+        <p role="status">The panel is saved.</p>
+      </FormDialog>
+    )
+  if (answer === null) return <Problem text={problem} waits />
+  const options = editable.map((one) => [one.uid, one.folder === '' ? one.title : `${one.title} (${one.folder})`] as const)
+  return (
+    <FormDialog title="Add to dashboard" action="Add" act={add} close={close}>
+      <label>
+        Dashboard
+        <Choice value={uid} choose={choose} options={[['', 'A new dashboard'], ...options]} />
+      </label>
+      {uid === '' && <TitleInput label="Title of the dashboard" value={dashboardTitle} set={setDashboardTitle} />}
+      <TitleInput label="Title of the panel" value={title} set={setTitle} />
+      <KindField type={type} set={setType} />
+    </FormDialog>
+  )
+}

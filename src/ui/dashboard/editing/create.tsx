@@ -1,0 +1,61 @@
+// Dialogs that create a dashboard: an empty one, a copy, or one from pasted JSON.
+import { useState } from 'preact/hooks'
+import type { DashboardData } from '../../../../protocols/http/dashboards.ts'
+import { goTo } from '../../address.ts'
+import { FormDialog, TitleInput } from './fields.tsx'
+import { dashboardLink, drafted, failureKind, save, saveAsNew, sourceOf } from './requests.ts'
+
+type Closable = Readonly<{ close: () => void }>
+
+export function NewDashboard({ close }: Closable) {
+  const [title, setTitle] = useState('')
+  const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew('', title.trim()))}&edit=1`)
+  return (
+    <FormDialog title="New dashboard" action="Create" act={act} close={close}>
+      <TitleInput label="Title" value={title} set={setTitle} />
+    </FormDialog>
+  )
+}
+
+export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashboard: DashboardData }>) {
+  const [title, setTitle] = useState(`${dashboard.title} (copy)`)
+  const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(await sourceOf(dashboard.uid), title.trim()))}&edit=1`)
+  return (
+    <FormDialog title="Save a copy" action="Save" act={act} close={close}>
+      <p>This dashboard cannot be changed, because {dashboard.readOnly}. A copy can.</p>
+      <TitleInput label="Title" value={title} set={setTitle} />
+    </FormDialog>
+  )
+}
+
+/** The dashboard keeps its uid if it can, because links from other dashboards use it. */
+export function ImportDashboard({ close }: Closable) {
+  const [text, setText] = useState('')
+  const [isTaken, setTaken] = useState(false)
+  const act = async (): Promise<void> => {
+    const { uid, title } = (await drafted(text)).dashboard
+    if (isTaken || !/^[\w-]{1,40}$/.test(uid))
+      return goTo(dashboardLink(await saveAsNew(text, isTaken ? `${title} (copy)` : title || 'Imported')))
+    try {
+      await save(uid, text, null)
+    } catch (thrown) {
+      setTaken(failureKind(thrown) === 'conflict')
+      throw thrown
+    }
+    goTo(dashboardLink(uid))
+  }
+  return (
+    <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close}>
+      <label>
+        JSON, as Grafana exports it
+        <textarea
+          class="json"
+          required
+          spellcheck={false}
+          value={text}
+          onInput={(event) => (setText(event.currentTarget.value), setTaken(false))}
+        />
+      </label>
+    </FormDialog>
+  )
+}

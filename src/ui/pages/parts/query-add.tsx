@@ -1,0 +1,20 @@
+// The button that makes a panel of a query. Its dialog is loaded when it is opened.
+import { useState } from 'preact/hooks'
+import { editsDashboards, useFlags } from '../../flags.ts'
+import { useLater } from '../../later.ts'
+import { Button } from '../../parts/elements.tsx'
+
+export function AddToDashboard({ exprs }: Readonly<{ exprs: readonly string[] }>) {
+  const [isOpen, setOpen] = useState(false)
+  const Dialog = useLater(isOpen, async () => (await import('../../dashboard/editing/add-panel.tsx')).AddPanel)
+  const given = exprs.filter((expr) => expr.trim() !== '')
+  if (!editsDashboards(useFlags())) return null
+  return (
+    <>
+      <Button class="plain" disabled={given.length === 0} onClick={() => setOpen(true)}>
+        Add to dashboard
+      </Button>
+      {isOpen && Dialog !== null && <Dialog exprs={given} close={() => setOpen(false)} />}
+    </>
+  )
+}

@@ -1,0 +1,249 @@
+// Editing dashboards in a real browser, on a hive of real nodes. SCREENSHOTS=‹directory› saves pictures.
+import { readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
+import { Exporter } from '../support/exporter.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
+import { freePort, missingPrograms, until } from '../support/processes.ts'
+import { sampleDashboard } from '../support/dashboards/samples.ts'
+import { ServerHome } from '../support/server.ts'
+
+const missing = missingPrograms('chromium') || natsMissing
+
+describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${missing})`}`, { timeout: 180_000 }, () => {
+  let exporter, nats, browser, context, page, uid
+  const [homes, nodes, errors] = [[], [], []]
+  const start = async (n) => (nodes[n] = await homes[n].start(`--web.dashboards=${join(homes[n].path, 'boards')}`))
+
+  beforeAll(async () => {
+    exporter = await Exporter.text(
+      () => `stock ${5 + Math.sin(Date.now() / 5000)}\nqueue_bytes 1500000\norders_total ${Date.now() / 100}\n`,
+    )
+    nats = await startNats()
+    for (const n of [0, 1, 2]) {
+      homes[n] = new ServerHome({
+        listen: `127.0.0.1:${await freePort()}`,
+        config: JSON.stringify({
+          global: { scrape_interval: '2s' },
+          scrape_configs: [{ job_name: 'shop', static_configs: [{ targets: [exporter.address] }] }],
+        }),
+        files: { 'boards/team/shop.json': JSON.stringify(sampleDashboard, null, 2) },
+        // The last node only shows dashboards
+        flags: [
+          `--cluster.nats=${nats.url}`,
+          `--cluster.name=n${n}`,
+          '--cluster.shards=1',
+          '--storage.workers=1',
+          ...(n < 2 ? ['--web.enable-dashboard-editing'] : []),
+        ],
+      })
+      await start(n)
+    }
+    browser = await startBrowser()
+    context = await browser.newContext({ viewport: { width: 1400, height: 900 } })
+    context.setDefaultTimeout(20_000)
+    context.on('weberror', (error) => errors.push(String(error.error())))
+    page = await context.newPage()
+    page.on('dialog', (dialog) => void dialog.accept())
+    await until('the target is scraped', async () => (await nodes[0].value('up')) === 1, 60_000)
+  }, 180_000)
+  afterAll(async () => {
+    await browser?.close()
+    await Promise.all(nodes.map((node) => node.stop('SIGKILL')))
+    await Promise.all([nats?.close(), exporter?.stop()])
+    for (const home of homes) home.remove()
+  })
+  afterEach(() => expect(errors.splice(0)).toEqual([]))
+
+  const button = (name, on = page) => on.getByRole('button', { name, exact: true })
+  const tile = (title, on = page) => on.getByRole('region', { name: title, exact: true })
+  const field = (label, on = page) => on.locator('.sheet').getByLabel(label, { exact: true })
+  const open = async (n, search, on = page) => {
+    await on.goto(`${nodes[n].url}/dashboard?${search}`)
+    await panelsSettled(on)
+  }
+  const save = async (on = page) => {
+    await button('Save', on).click()
+    await button('Edit', on).waitFor()
+  }
+  const source = async (n, of = uid) => (await fetch(`${nodes[n].url}/api/promhive/dashboard/source?uid=${of}`)).text()
+  const places = async () => JSON.parse(await source(2)).panels.map(({ title, gridPos: { x, y, w, h } }) => [title, x, y, w, h].join(' '))
+
+  it('builds a dashboard from three queries, which other nodes show', async () => {
+    for (const [title, expr] of Object.entries({ Stock: 'stock', Queue: 'queue_bytes', Orders: 'rate(orders_total[$__rate_interval])' })) {
+      await page.goto(`${nodes[0].url}/query?${new URLSearchParams({ 'g0.expr': expr })}`)
+      await button('Add to dashboard').click()
+      if (title === 'Stock') await page.getByLabel('Title of the dashboard').fill('Büro / Shop')
+      await page.getByLabel('Title of the panel').fill(title)
+      if (title === 'Stock') await screenshot(page, 'add')
+      if (title === 'Stock') await expectAccessible(page)
+      await button('Add').click()
+      await page.getByText('The panel is saved.').waitFor()
+    }
+    await button('Open the dashboard').click()
+    await page.waitForURL(/uid=buro-shop-/)
+    uid = new URL(page.url()).searchParams.get('uid')
+    await open(2, `uid=${uid}&from=now-2m`)
+    for (const title of ['Stock', 'Queue', 'Orders']) await tile(title).locator('canvas').waitFor()
+    expect(await button('Edit').count()).toBe(0)
+    const refused = await fetch(`${nodes[2].url}/api/promhive/dashboard/source?uid=x`, { method: 'PUT', body: '{}' })
+    expect([refused.status, await refused.text()]).toEqual([403, expect.stringContaining('--web.enable-dashboard-editing')])
+  })
+
+  it('previews edits of a panel, and keeps them over a reload', async () => {
+    await open(1, `uid=${uid}&from=now-2m`)
+    await button('Edit').click()
+    await button('Edit Queue').click()
+    await field('Title').fill('Waiting')
+    await page.locator('.sheet').getByLabel('Kind').selectOption('stat')
+    await field('Unit').fill('decbytes')
+    await tile('Waiting').getByText('1.5 MB').waitFor()
+    await page.locator('.sheet .cm-content').fill('queue_bytes * 2')
+    await tile('Waiting').getByText('3 MB').waitFor()
+    await button('Undo').click()
+    await tile('Waiting').getByText('1.5 MB').waitFor()
+    await expect.poll(() => page.locator('.sheet .cm-content').textContent()).toBe('queue_bytes')
+    await button('Edit Stock').click()
+    await expect.poll(() => field('Title').inputValue()).toBe('Stock')
+    await field('Legend').fill('in {{job}}')
+    await button('Add a threshold').click()
+    await field('From (1)').fill('5,5')
+    await tile('Stock').getByText('in shop').waitFor()
+    await button('JSON').click()
+    await expect.poll(() => page.locator('.sheet textarea').inputValue()).toContain('"value": 5.5')
+    await page.locator('.sheet textarea').fill((await page.locator('.sheet textarea').inputValue()).replace('"Stock"', '"Items"'))
+    await tile('Items').waitFor()
+    await page.reload()
+    await tile('Items').waitFor()
+    expect(await source(0)).not.toContain('Items')
+    await save()
+    expect(await source(0)).toContain('Items')
+  })
+
+  it('moves, resizes, duplicates and deletes panels, and adds a variable', async () => {
+    await button('Edit').click()
+    const drag = async (name, right, down) => {
+      const { x, y } = await button(name).boundingBox()
+      await page.mouse.move(x + 10, y + 10)
+      await page.mouse.down()
+      await page.mouse.move(x + 10 + right, y + 10 + down, { steps: 3 })
+      await screenshot(page, 'drag')
+      await Promise.all([page.waitForResponse(/draft/), page.mouse.up()])
+    }
+    await drag('Resize Waiting', -345, -152)
+    await expect.poll(async () => (await tile('Waiting').boundingBox()).height).toBe(144)
+    await button('Move Orders').press('ArrowUp')
+    await expect.poll(() => page.locator('.tile h3').allTextContents()).toEqual(['Orders', 'Waiting', 'Items'])
+    expect(await page.evaluate('document.activeElement.ariaLabel')).toBe('Move Orders')
+    await drag('Move Waiting', 345, 0)
+    await button('Edit Items').click()
+    await button('Duplicate').click()
+    await expect.poll(() => tile('Items').count()).toBe(2)
+    await button('Delete the panel').click()
+    await expect.poll(() => tile('Items').count()).toBe(1)
+    await button('Settings').click()
+    await page.getByLabel('With the values of the label').fill('instance')
+    await button('Add the variable').click()
+    await button('instance: All').click()
+    await page.getByRole('checkbox', { name: exporter.address }).waitFor()
+    await page.keyboard.press('Escape')
+    await save()
+    expect(await places()).toEqual(['Items 0 8 12 8', 'Waiting 18 0 6 4', 'Orders 0 0 12 8'])
+  })
+
+  it('meets a conflict from a second tab on another node', async () => {
+    const second = await context.newPage()
+    for (const [n, tab] of [page, second].entries()) {
+      await open(n, `uid=${uid}&edit=1`, tab)
+      await button('Settings', tab).click()
+      await field('Title', tab).fill(`From tab ${n}`)
+    }
+    await save(second)
+    await button('Save').click()
+    await page.getByText('somebody has changed it in the meantime').waitFor()
+    await screenshot(page, 'conflict')
+    await expectAccessible(page)
+    expect(JSON.parse(await source(0)).title).toBe('From tab 1')
+    await button('Replace theirs').click()
+    await second.getByRole('heading', { name: 'From tab 0' }).waitFor()
+    await second.close()
+    await button('Edit').click()
+    await button('Settings').click()
+    await button('Versions').click()
+    await page
+      .getByRole('button', { name: /^Load the version/ })
+      .first()
+      .click()
+    await page.getByRole('heading', { name: 'From tab 1' }).waitFor()
+    await screenshot(page, 'versions')
+    await button('Cancel').click()
+    await button('Discard').click()
+    await page.getByRole('heading', { name: 'From tab 0' }).waitFor()
+  })
+
+  it.each([320, 2560])('is accessible at %i px', async (width) => {
+    await page.setViewportSize({ width, height: width === 320 ? 700 : 1300 })
+    await open(0, 'uid=shop&edit=1')
+    await screenshot(page, `editor-${width}`)
+    await button('Edit Duration').click()
+    await page.locator('.sheet .cm-content').waitFor()
+    await panelsSettled(page)
+    await screenshot(page, `sheet-${width}`)
+    await expectAccessible(page)
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width)
+    await page.setViewportSize({ width: 1400, height: 900 })
+  })
+
+  it('saves over a file that each node has, until that is deleted; imports, and copies a built-in dashboard', async () => {
+    const original = await source(0, 'shop')
+    await open(0, 'uid=shop&edit=1')
+    await button('Edit Duration').click()
+    await field('Title').fill('Latency')
+    await save()
+    expect(await source(2, 'shop')).toBe(original.replace('"Duration"', '"Latency"'))
+    expect(readFileSync(join(homes[0].path, 'boards/team/shop.json'), 'utf8')).toBe(original)
+    await button('Edit').click()
+    await button('Settings').click()
+    await button('Delete the dashboard').click()
+    await button('Delete').click()
+    await button('Import').click()
+    expect(await source(2, 'shop')).toBe(original)
+    await page.getByLabel('JSON, as Grafana exports it').fill(original.replace('"Shop"', '"Pasted"'))
+    await page.getByRole('dialog').getByRole('button', { name: 'Import' }).click()
+    await button('Import as a copy').click()
+    await page.getByRole('heading', { name: 'Pasted (copy)' }).waitFor()
+    await open(0, 'uid=promhive-self')
+    await button('Save a copy').click()
+    await button('Save').click()
+    await page.getByRole('heading', { name: 'Promhive (copy)' }).waitFor()
+    await button('Add a panel').click()
+    await expect.poll(() => field('Title').inputValue()).toBe('New panel')
+  })
+
+  it("keeps it through the loss of a node's disk and of NATS' storage, and a restart of all", async () => {
+    await page.close()
+    const before = await source(0)
+    await Promise.all(nodes.map((node) => node.stop('SIGKILL')))
+    const port = Number(new URL(nats.url).port)
+    await nats.close()
+    nats = await startNats({ port })
+    rmSync(join(homes[1].dataDirectory, 'dashboards'), { recursive: true })
+    // The node that made the last save stays down
+    await Promise.all([1, 2].map(start))
+    await until('the node has fetched it', async () => (await source(1)) === before, 60_000, 250)
+    const put = async () => {
+      const url = `${nodes[1].url}/api/promhive/dashboard/source?uid=${uid}`
+      return (
+        await fetch(url, {
+          method: 'PUT',
+          headers: { 'If-Match': (await fetch(url)).headers.get('etag') },
+          body: before.replace('tab 0', 'later'),
+        })
+      ).ok
+    }
+    await until('it can be saved', put, 60_000, 500)
+    await start(0)
+    await until('the returned node has the save', async () => (await source(0)).includes('From later'), 60_000, 250)
+  })
+})

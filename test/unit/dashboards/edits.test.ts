@@ -1,0 +1,148 @@
+// Each kind of edit, in each format of dashboards.
+import { describe, expect, it } from 'vitest'
+import { edited } from '../../../src/dashboards/editing/edits.ts'
+import { arranged } from '../../../src/ui/dashboard/arrange.ts'
+import { changedLines, edit, opened, panelsOf, spellings } from '../../support/dashboards/edits.ts'
+
+const panel = (title, x, y, more = {}) => ({
+  type: 'timeseries',
+  title,
+  unknown: 'kept',
+  gridPos: { x, y, w: 12, h: 8 },
+  targets: [{ refId: 'A', expr: 'up' }],
+  ...more,
+})
+const row = (title, y, more = {}) => ({ type: 'row', title, gridPos: { x: 0, y, w: 24, h: 1 }, ...more })
+const classic = {
+  uid: 'u',
+  title: 'T',
+  panels: [row('first', 0), panel('a', 0, 1), panel('b', 12, 1), row('second', 9, { collapsed: true, panels: [panel('c', 0, 10)] })],
+}
+
+const oldPanel = (title) => ({
+  type: 'graph',
+  title,
+  unknown: 'kept',
+  span: 6,
+  yaxes: [{ format: 'short' }],
+  targets: [{ refId: 'A', expr: 'up' }],
+})
+const oldRows = {
+  uid: 'u',
+  title: 'T',
+  rows: [
+    { title: 'first', showTitle: true, height: 300, panels: [oldPanel('a'), oldPanel('b')] },
+    { title: 'second', collapse: true, height: 300, panels: [oldPanel('c')] },
+  ],
+}
+
+const query = { kind: 'PanelQuery', spec: { refId: 'A', query: { kind: 'DataQuery', group: 'prometheus', spec: { expr: 'up' } } } }
+const element = (title, id) => ({
+  kind: 'Panel',
+  spec: { id, title, unknown: 'kept', data: { spec: { queries: [query] } }, vizConfig: { group: 'timeseries', spec: {} } },
+})
+const item = (name, x) => ({ kind: 'GridLayoutItem', spec: { x, y: 0, width: 12, height: 8, element: { name } } })
+const rowOf = (title, ...items) => ({ spec: { title, layout: { kind: 'GridLayout', spec: { items } } } })
+const layout = { kind: 'RowsLayout', spec: { rows: [rowOf('first', item('a', 0), item('b', 12)), rowOf('second', item('c', 0))] } }
+const resource = {
+  metadata: { name: 'u' },
+  spec: { title: 'T', elements: { a: element('a', 1), b: element('b', 2), c: element('c', 3) }, layout },
+}
+
+/** Each row with its panels and their places. */
+const drawn = (text) =>
+  arranged(opened(text).panels, {}).sections.map(({ panels }) =>
+    panels.map(({ panel, place }) => `${panel.title} ${place.join()}`).join('; '),
+  )
+
+describe.each(Object.entries({ classic, 'a response of the API': { meta: {}, dashboard: classic }, 'old rows': oldRows, resource }))(
+  '%s',
+  (_, json) => {
+    const text = `${JSON.stringify(json, null, 2)}\n`
+    const [a, b, c] = panelsOf(text).map(({ path }) => path)
+    const first = (...edits) => panelsOf(edit(text, ...edits.map((one) => ({ path: a, ...one }))))[0]
+
+    it.each(Object.entries(spellings))('changes one line for a title or an expression, %s', (_, spell) => {
+      for (const one of [
+        { kind: 'dashboard', title: 'new' },
+        { kind: 'panel', path: c, title: 'new' },
+        { kind: 'query', path: b, index: 0, expr: 'new' },
+      ])
+        expect(changedLines(spell(text), edit(spell(text), one))).toEqual([expect.stringContaining('"new"')])
+    })
+
+    it.each(Object.entries(spellings))('writes new parts like the rest of the file, %s', (_, spell) => {
+      const add = { kind: 'add', title: 'd', type: 'stat', unit: '', exprs: ['up'] }
+      expect(edit(spell(text), add)).toBe(spell(edit(text, add)))
+    })
+
+    it('sets kind, unit, thresholds and queries', () => {
+      const thresholds = [
+        { color: 'green', value: null },
+        { color: 'red', value: 9 },
+        { color: 'orange', value: -5 },
+      ]
+      expect(first({ kind: 'panel', unit: 'bytes' }).field.unit).toBe('bytes')
+      expect(first({ kind: 'panel', thresholds }).field).toMatchObject({
+        thresholdsStyle: 'dashed',
+        thresholds: { steps: [thresholds[0], thresholds[2], thresholds[1]] },
+      })
+      expect(first({ kind: 'panel', type: 'table' })).toMatchObject({
+        kind: 'table',
+        queries: [{ format: 'table', isInstant: true, isRange: false }],
+      })
+      expect(first({ kind: 'panel', type: 'table' }, { kind: 'panel', type: 'stat' })).toMatchObject({
+        kind: 'stat',
+        queries: first().queries,
+      })
+      const { queries } = first({ kind: 'query', index: 1, expr: 'x', legend: '{{job}}' }, { kind: 'removeQuery', index: 0 })
+      expect(queries).toMatchObject([{ ref: 'B', expr: 'x', legend: '{{job}}' }])
+    })
+
+    it('patches a panel by its JSON', () => {
+      const { json: own } = edited({ text, edits: [], path: b }).panel
+      expect(changedLines(text, edit(text, { kind: 'json', path: b, json: own.replace('kept', 'other') }))).toEqual([
+        expect.stringContaining('other'),
+      ])
+      for (const wrong of ['{', '[]', '1']) expect(() => edit(text, { kind: 'json', path: b, json: wrong })).toThrow("the panel's JSON")
+    })
+
+    it('moves, resizes, duplicates and deletes', () => {
+      expect(drawn(text)).toEqual(['a 0,0,12,8; b 12,0,12,8', 'c 0,0,12,8'])
+      const widened = edit(text, { kind: 'place', path: a, place: [0, 0, 24, 4] })
+      expect(drawn(widened)).toEqual(['a 0,0,24,4; b 12,4,12,8', 'c 0,0,12,8'])
+      expect(drawn(edit(widened, { kind: 'place', path: panelsOf(widened)[0].path, place: [0, 4, 24, 4] }))[0]).toBe(
+        'b 12,0,12,8; a 0,8,24,4',
+      )
+      expect(drawn(edit(text, { kind: 'place', path: c, place: [6, 0, 6, 3] }))[1]).toBe('c 6,0,6,3')
+      const copied = edit(text, { kind: 'duplicate', path: a })
+      expect(drawn(copied)).toEqual(['a 0,0,12,8; b 12,0,12,8; a 0,8,12,8', 'c 0,0,12,8'])
+      expect([copied.match(/kept/g).length, panelsOf(copied)[2].id > panelsOf(copied)[0].id]).toEqual([4, true])
+      expect(drawn(edit(text, { kind: 'remove', path: b }))).toEqual(['a 0,0,12,8', 'c 0,0,12,8'])
+    })
+
+    it('adds, changes and removes a variable', () => {
+      const variable = { kind: 'variable', name: 'job', query: 'label_values(job)', isMulti: true }
+      const added = edit(text, variable)
+      expect(opened(added).variables).toMatchObject([
+        { name: 'job', kind: 'query', query: 'label_values(job)', isMulti: true, hasAll: true },
+      ])
+      expect(changedLines(added, edit(added, { ...variable, query: 'label_values(up, job)' }))).toHaveLength(1)
+      expect(opened(edit(added, { kind: 'removeVariable', name: 'job' })).variables).toEqual([])
+    })
+
+    it('changes the uid where the file has it', () => {
+      expect(changedLines(text, edit(text, { kind: 'dashboard', uid: 'copy' }))).toHaveLength(1)
+    })
+
+    it.each(['', 'panels/99', 'panels/0', 'elements/constructor', '__proto__'])('has no panel at %j', (path) => {
+      expect(() => edit(text, { kind: 'panel', path, title: 'x' })).toThrow('it has no panel')
+    })
+  },
+)
+
+it('fills a new dashboard from left to right', () => {
+  const text = edit('', ...['a', 'b', 'c'].map((title) => ({ kind: 'add', title, type: 'timeseries', unit: '', exprs: ['up'] })))
+  expect(drawn(text)).toEqual(['a 0,0,12,8; b 12,0,12,8; c 0,8,12,8'])
+  expect(JSON.parse(text).panels[2]).toMatchObject({ id: 3, datasource: { type: 'prometheus', uid: '${datasource}' } })
+})
