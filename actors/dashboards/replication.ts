@@ -205,11 +205,7 @@ export class DashboardReplication implements Sharing {
 
   async #request<Name extends keyof Requests>(node: NodeId, name: Name, body: Requests[Name]): Promise<Uint8Array> {
     const pieces: Uint8Array[] = []
-    for await (const piece of this.#deps.bus.stream(
-      `dashboards.${node}.${name}`,
-      { body },
-      name === 'pull' ? pullDeadlineMs : deadlineMs,
-    ))
+    for await (const piece of this.#deps.bus.stream(`dashboards.${node}.${name}`, { body }, name === 'pull' ? pullDeadlineMs : deadlineMs))
       pieces.push(piece.body as Uint8Array)
     return Buffer.concat(pieces)
   }

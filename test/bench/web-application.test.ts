@@ -41,8 +41,15 @@ it('loads any page with less than 60 KB, and the editor with less than 170 KB', 
   const always = [...closure(names.find((name) => name.startsWith('main'))!), names.find((name) => name.endsWith('.css'))!]
   const chunks = names.filter((name) => name.endsWith('.js') && !name.startsWith('main'))
   expect(chunks.length).toBeGreaterThan(10)
+  const pages = readdirSync(join(root, 'src/ui/pages')).map((file) => file.replace(/\.tsx$/, ''))
+  const isPage = (name: string): boolean => pages.includes(name.replace(/-[\w-]{8}\.js$/, ''))
+  /** A part that a page loads later may import from that page, which is there already. */
+  const loadedWith = (chunk: string): string[] => {
+    const before = isPage(chunk) ? [] : [...closure(chunk)].filter(isPage).flatMap((page) => [...closure(page)])
+    return [...closure(chunk)].filter((name) => !before.includes(name))
+  }
   const bytesOf = (chunk: string): number =>
-    [...new Set([...always, ...closure(chunk)])].reduce((sum, name) => sum + assets.get(`${name}.gz`)!.length, 0)
+    [...new Set([...always, ...loadedWith(chunk)])].reduce((sum, name) => sum + assets.get(`${name}.gz`)!.length, 0)
   const sizes = chunks.map((chunk) => [chunk, bytesOf(chunk)] as const).sort((a, b) => b[1] - a[1])
   if (isBench) console.table(Object.fromEntries(sizes.slice(0, 8).map(([name, bytes]) => [name, `${Math.round(bytes / 1000)} KB`])))
   for (const [chunk, bytes] of sizes) expect([chunk, bytes < (chunk.startsWith('editor') ? 170_000 : 60_000)]).toEqual([chunk, true])

@@ -61,6 +61,8 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
   it('follows data links, filters tables, and searches a long variable', async () => {
     await open()
     expect(await tile('Orders of pod-0').getByRole('link').getAttribute('href')).toBe('dashboard?uid=shop&var-service=orders')
+    // The dark end of the scheme Oranges
+    await expect.poll(() => tile('Sizes').locator('.heat-legend i').getAttribute('style')).toContain('rgb(127, 39, 4)')
     // The panel's unit is not for its times
     expect(await tile('Services').locator('td').first().textContent()).toMatch(/^\d{4}-/)
     await tile('Services').getByLabel('Filter service').fill('car')

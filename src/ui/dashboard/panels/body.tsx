@@ -2,7 +2,6 @@
 import type { ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
-import { whyEmpty } from '../../why-empty.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Shown } from '../queries.ts'
 import { hasRows } from '../transformations/tables.ts'
@@ -72,7 +71,11 @@ export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown 
   const expr = answer.asks[0]?.expr ?? ''
   useEffect(() => {
     const own = new AbortController()
-    if (expr !== '') whyEmpty(expr, shown.endMs, own.signal).then((text) => own.signal.aborted || setReason(text), () => {}) // prettier-ignore
+    const explain = async (): Promise<void> => {
+      const text = await (await import('../../why-empty.ts')).whyEmpty(expr, shown.endMs, own.signal)
+      if (!own.signal.aborted) setReason(text)
+    }
+    if (expr !== '') explain().catch(() => {})
     return () => own.abort()
   }, [expr])
   return (

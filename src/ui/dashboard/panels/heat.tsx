@@ -6,7 +6,7 @@ import { largest } from '../../extremes.ts'
 import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
 import type { Item } from '../fields.ts'
 import { joined } from '../frames.ts'
-import { heatScale } from './heat-colors.ts'
+import { useHeatScale } from './heat-colors.ts'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
@@ -63,7 +63,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
   latest.current = zoom
   const { times, rows } = useMemo(() => heatOf({ panel, answer }), [answer])
   const { heatColors = {}, legend } = panel.options
-  const scale = heatScale(heatColors, colors)
+  const scale = useHeatScale(heatColors, colors)
   const least = heatColors.min ?? 0
   const most = heatColors.max ?? Math.max(least, largest(rows.map(({ counts }) => largest(counts))))
   const shareOf = (count: number): number => Math.max(0, Math.min(1, (count - least) / (most - least || 1)))
@@ -124,7 +124,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
       box,
     )
     return fitted(plot, box, () => Math.max(60, box.clientHeight))
-  }, [times, rows, shown.startMs, shown.endMs, colors])
+  }, [times, rows, shown.startMs, shown.endMs, colors, scale])
   const stops = Array.from({ length: 17 }, (_, i) => scale(i / 16))
   return (
     <div class="with-legend">

@@ -1,8 +1,6 @@
-// The menu of a panel.
-import { useState } from 'preact/hooks'
+// The items in the menu of a panel. Loaded when a menu is first opened.
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { download } from '../../download.ts'
-import { useAway } from '../../parts/away.ts'
 import { Button } from '../../parts/elements.tsx'
 import { inputTime } from '../../parts/time-range.tsx'
 import { queryLink } from '../../text.ts'
@@ -12,7 +10,7 @@ import { CopyLink } from '../share.tsx'
 import type { PanelAnswer } from './data.ts'
 import { LinkList, type Linking } from './data-links.tsx'
 
-type Props = Readonly<{
+export type MenuProps = Readonly<{
   title: string
   answer: PanelAnswer | null
   panel: PanelData
@@ -25,27 +23,28 @@ type Props = Readonly<{
   isAlone: boolean
 }>
 
-export function Menu({ title, answer, panel, linking, shown, link, view, isAlone }: Props) {
-  const [isOpen, setOpen] = useState(false)
-  const place = useAway<HTMLSpanElement>(isOpen, () => setOpen(false))
+export function MenuItems({
+  title,
+  answer,
+  panel,
+  linking,
+  shown,
+  link,
+  view,
+  isAlone,
+  close,
+}: MenuProps & Readonly<{ close: () => void }>) {
   const exprs = [...new Set((answer?.asks ?? []).map(({ expr }) => expr.trim()))]
   const items = answer?.items ?? []
   return (
-    <span ref={place} class="menu">
-      <Button class="plain" aria-expanded={isOpen} aria-label={`Menu of ${title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
-        ⋮
-      </Button>
-      {isOpen && (
-        <span class="choices">
-          {exprs.length > 0 && (
-            <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
-          )}
-          {view !== null && <Button onClick={() => (setOpen(false), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>}
-          <CopyLink link={link} />
-          {items.length > 0 && <Button onClick={() => download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`)}>Download CSV</Button>}
-          <LinkList links={panel.links} scope={linking.scope} time={linking.time} />
-        </span>
+    <span class="choices">
+      {exprs.length > 0 && (
+        <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
       )}
+      {view !== null && <Button onClick={() => (close(), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>}
+      <CopyLink link={link} />
+      {items.length > 0 && <Button onClick={() => download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`)}>Download CSV</Button>}
+      <LinkList links={panel.links} scope={linking.scope} time={linking.time} />
     </span>
   )
 }

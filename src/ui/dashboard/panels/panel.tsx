@@ -1,9 +1,11 @@
 // A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
+import { useLater } from '../../later.ts'
+import { useAway } from '../../parts/away.ts'
 import { clockText } from '../../text.ts'
 import { ChosenLinks, type LinkChoice } from './data-links.tsx'
-import { Menu } from './menu.tsx'
+import type { MenuProps } from './menu.tsx'
 import { asksNothing, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
 import type { PanelProps } from './props.ts'
 import { useInView } from '../in-view.ts'
@@ -144,6 +146,21 @@ function Hint({ text }: { text: string }) {
         i
       </Button>
       {isOpen && <span role="note">{text.slice(0, 2000)}</span>}
+    </span>
+  )
+}
+
+function Menu(props: MenuProps) {
+  const [isOpen, setOpen] = useState(false)
+  const close = (): void => setOpen(false)
+  const place = useAway<HTMLSpanElement>(isOpen, close)
+  const Items = useLater(isOpen, async () => (await import('./menu.tsx')).MenuItems)
+  return (
+    <span ref={place} class="menu">
+      <Button class="plain" aria-expanded={isOpen} aria-label={`Menu of ${props.title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
+        ⋮
+      </Button>
+      {isOpen && Items !== null && <Items {...props} close={close} />}
     </span>
   )
 }
