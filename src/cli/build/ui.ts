@@ -10,6 +10,15 @@ import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/expe
 /** Files that browsers request with these names. */
 const icons = ['favicon.svg', 'favicon.ico', 'manifest.json']
 
+/** Removes comments and layout from a formatted style sheet. Its strings must contain no punctuation. */
+const shortened = (css: string): string =>
+  css
+    .replace(/\/\*[^]*?\*\//g, '')
+    .replace(/\s+/g, ' ')
+    .replace(/ ?([{};]) ?/g, '$1')
+    .replace(/([:,]) /g, '$1')
+    .replaceAll(';}', '}')
+
 export async function buildUi(sources: string, target: string): Promise<void> {
   const assets = join(target, 'assets')
   mkdirSync(assets, { recursive: true })
@@ -30,7 +39,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   })
   await built.close()
   const plotStyle = createRequire(import.meta.url).resolve('uplot/dist/uPlot.min.css')
-  const style = Buffer.concat([readFileSync(plotStyle), readFileSync(join(sources, 'ui/style.css'))])
+  const style = Buffer.concat([readFileSync(plotStyle), Buffer.from(shortened(readFileSync(join(sources, 'ui/style.css'), 'utf8')))])
   const styleName = `style-${createHash('sha256').update(style).digest('hex').slice(0, 8)}.css`
   writeFileSync(join(assets, styleName), style)
   // Compresses as strongly as possible, which would take too long while a user waits
