@@ -104,11 +104,11 @@ async function passOf(
   selector: Pass['selector'],
   sources: readonly Source[],
   omitted: Uint8Array,
-  { reading, storage }: LeafDependencies,
+  { reading, storage, budget }: LeafDependencies,
   hasLocal = true,
 ): Promise<Pass> {
   const [selection, local] = await Promise.all([
-    reading.select(selector, sources),
+    reading.select(selector, sources, (bytes) => budget.expect(bytes)),
     hasLocal ? localSeries(storage, selector, reading.ownUntilMs) : null,
   ])
   return { selector, sources, selection, local, omitted }

@@ -31,14 +31,10 @@ export type HistoryLeaf = Readonly<{
   /** 1 for each step at which the storage may lack samples that a partner has; null if this was not checked. */
   incomplete: Uint8Array | null
 }>
-export type HistoryLeavesRequest = ReadScope &
-  Readonly<{
-    leaves: readonly HistoryLeaf[]
-    resolution: Resolution
-    limits: LeavesRequest['request']
-    /** The query's slot in the pool of memory. */
-    reservation: number
-  }>
+/** `reservation`: the request's slot in the pool of query memory. */
+export type QueryScope = ReadScope & Readonly<{ reservation: number }>
+export type HistoryLeavesRequest = QueryScope &
+  Readonly<{ leaves: readonly HistoryLeaf[]; resolution: Resolution; limits: LeavesRequest['request'] }>
 /** `tooCoarse`: times that are left out, because they exist only in a coarser resolution than the client allows. */
 export type LeafResponse = LeafOverlay & Readonly<{ missing: readonly MissingPart[]; tooCoarse: readonly TimeRange[] }>
 
@@ -57,8 +53,8 @@ export type HistoryCalls = Readonly<{
   /** Lists the bucket. Fails if the bucket can't be used. */
   list: [null, null]
   leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
-  series: [ReadScope & SeriesRequest, SeriesResponse]
-  labelTexts: [ReadScope & LabelRequest, LabelResponse]
+  series: [QueryScope & SeriesRequest, SeriesResponse]
+  labelTexts: [QueryScope & LabelRequest, LabelResponse]
   identify: [HistoryIdentity, null]
   /** Uploads the blocks that are queued for upload. */
   upload: [null, null]

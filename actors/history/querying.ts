@@ -18,7 +18,7 @@ import { Lexer } from '../../src/promql/lex/lex.ts'
 import type { BucketOptions, LeafOverlay, QueryRequest } from '../query/query-protocol.ts'
 import type { HistoryClient } from './client.ts'
 import { stepsWithin, type Resolution } from './leaf-selector.ts'
-import type { HistoryCalls, HistoryLeaf, LocalStorage, SeriesRequest } from './protocol.ts'
+import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
 
 export type HistoryQueriesDependencies = Readonly<{
   client: Pick<HistoryClient, 'call' | 'status'>
@@ -145,22 +145,26 @@ export class HistoryQueries {
   async #list<Name extends 'series' | 'labelTexts'>(
     name: Name,
     { matchers, startMs, endMs, bucket }: ListRequest,
-    more: Omit<HistoryCalls[Name][0], keyof (ReadScope & SeriesRequest)>,
+    more: Omit<HistoryCalls[Name][0], keyof (QueryScope & SeriesRequest)>,
     signal?: Cancellation,
   ): Promise<HistoryCalls[Name][1] | null> {
     const { client, clock, timeoutMs } = this.#deps
     const scope = await this.#scope(bucket)
     const { other = [] } = this.#sources(scope, startMs)
     if (startMs >= scope.ownUntilMs && other.length === 0) return null
+    const reservation = reservationOf(signal)
+    const request = { ...scope, matchers, startMs, endMs, ...more, reservation: reservation?.slot ?? 0 }
+    const release = reservation?.retain()
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     const timer = clock.after(timeoutMs, cancel)
     signal?.addEventListener('abort', cancel, { once: true })
     try {
-      return await client.call(name, { ...scope, matchers, startMs, endMs, ...more } as HistoryCalls[Name][0], stop)
+      return await client.call(name, request as HistoryCalls[Name][0], stop)
     } catch (thrown) {
       throw stop.aborted && signal?.aborted !== true ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket') : thrown
     } finally {
+      release?.()
       timer.cancel()
       signal?.removeEventListener('abort', cancel)
     }

@@ -1,7 +1,7 @@
 // Serves the calls of queries in the history thread.
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
-import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
+import type { MemoryAccount, ThreadMemory } from '../../src/base/query-memory/account.ts'
 import type { History } from '../../src/history/history.ts'
 import { labelSelector, type Reading } from '../../src/history/reading.ts'
 import type { Labels } from '../../src/model/labels.ts'
@@ -14,6 +14,8 @@ import type { HistoryLeavesRequest, LeafResponse, LocalStorage, SeriesRequest, S
 
 /** After this much work, a query lets responses of the bucket, cancellations and other queries in. */
 const sliceMs = 20
+/** Memory for a series in a response to the series API, here and on the main thread. */
+const listedSeriesBytes = 400
 
 /** The main thread cancels the call when the query's time is up. */
 export function readLeaves(
@@ -40,13 +42,14 @@ export function readLeaves(
   return history.read(request, signal, work).finally(() => account.close())
 }
 
-export async function readSeries(reading: Reading, request: SeriesRequest): Promise<SeriesResponse> {
+export async function readSeries(reading: Reading, request: SeriesRequest, memory: MemoryAccount): Promise<SeriesResponse> {
   const series: Labels[] = []
   const missing = reading.unlisted(request)
   const sources = reading.listedSources(request)
   for (const matchers of request.matchers) {
     const selector = labelSelector(matchers, request)
-    const selection = await reading.select(selector, sources)
+    const selection = await reading.select(selector, sources, (bytes) => memory.expect(bytes))
+    memory.reserve(selection.length * listedSeriesBytes)
     appendAll(series, selection.labels())
     appendAll(missing, reading.missing(selector, selection.parts, sources))
   }

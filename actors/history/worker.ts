@@ -39,7 +39,10 @@ export function startHistory(
   const handlers: Handlers = {
     list: async () => (await history.list(), null),
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
-    series: (request, cancel) => history.read(request, cancel, (reading) => readSeries(reading, request)),
+    series: (request, cancel) => {
+      const account = memory.open(request.reservation)
+      return history.read(request, cancel, (reading) => readSeries(reading, request, account)).finally(() => account.close())
+    },
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
     identify: (identity) => (history.identify(identity), null),
     upload: async () => (await history.upload(), null),

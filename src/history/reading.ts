@@ -72,10 +72,10 @@ export class Reading {
     return this.#parts.some((parts) => parts.some(({ failure }) => failure?.code === 'NOT_FOUND'))
   }
 
-  /** Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, and QUERY_CANCELED. */
-  async select(selector: HistorySelector, sources = this.sources): Promise<Selection> {
+  /** Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, QUERY_CANCELED, and what `expect` throws (Selection.list). */
+  async select(selector: HistorySelector, sources = this.sources, expect: (bytes: number) => void = () => {}): Promise<Selection> {
     const selection = new Selection(this.#partsOf(selector, sources), this.#signal)
-    await selection.list(({ block }) => this.#opened(block))
+    await selection.list(({ block }) => this.#opened(block), expect)
     return selection
   }
 

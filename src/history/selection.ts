@@ -52,20 +52,26 @@ export class Selection {
   readonly #signal: Cancellation
   readonly #series = new Map<string, Series>()
   readonly #blocks: RemoteBlock[] = []
+  #entries = 0
 
   constructor(parts: readonly SelectedPart[], signal: Cancellation) {
     this.parts = parts
     this.#signal = signal
   }
 
-  /** Lists the series of all parts. Those that cannot be read get a `failure`. */
-  async list(open: (part: SelectedPart) => Promise<RemoteBlock>): Promise<void> {
+  /**
+   * Lists the series of all parts. Those that cannot be read get a `failure`.
+   * @param expect called with the size of the list as it grows; throws if there is no memory for it.
+   */
+  async list(open: (part: SelectedPart) => Promise<RemoteBlock>, expect: (bytes: number) => void): Promise<void> {
     await this.#forParts(async (part, index) => {
       const block = (this.#blocks[index] = await open(part))
       const { added } = part.source
-      await block.select(part.matchers, part, this.#signal, (labels, ref) =>
-        this.#seriesOf(withAdded(labels, added)).entries.push(index, ref),
-      )
+      await block.select(part.matchers, part, this.#signal, (labels, ref) => {
+        this.#seriesOf(withAdded(labels, added)).entries.push(index, ref)
+        this.#entries++
+        expect(this.#listBytes)
+      })
     })
   }
 
@@ -75,10 +81,8 @@ export class Selection {
 
   /** About the memory that the list of series takes, and the chunks while they are read. */
   get sizeBytes(): number {
-    let entries = 0
-    for (const series of this.#series.values()) entries += series.entries.length / 2
     const storedBytes = this.parts.reduce((sum, { block }) => sum + block.segmentBytes.reduce((a, b) => a + b, 0), 0)
-    return this.length * seriesBytes + entries * entryBytes + Math.min(storedBytes, this.length === 0 ? 0 : this.#batchBytes * 3)
+    return this.#listBytes + Math.min(storedBytes, this.length === 0 ? 0 : this.#batchBytes * 3)
   }
 
   labels(): Labels[] {
@@ -108,6 +112,10 @@ export class Selection {
       next = load(++turn)
       yield batch
     }
+  }
+
+  get #listBytes(): number {
+    return this.length * seriesBytes + this.#entries * entryBytes
   }
 
   get #batchBytes(): number {

@@ -129,7 +129,9 @@ export class RemoteBlock {
     this.#fetcher.files.use(this.#indexFile, by)
   }
 
+  /** Frees memory. A query that still reads the block can go on. */
   close(): void {
+    this.#index.forgetTables()
     this.#paged.close()
   }
 

@@ -45,7 +45,7 @@ export function alignToWindows({ columns, resolutions }: Points): void {
   let kept = 0
   for (let i = 0; i < length; i++) {
     const resolutionMs = resolutions[i]!
-    if (resolutionMs > 0 && i + 1 < length && resolutions[i + 1] === resolutionMs) {
+    if (resolutionMs > 0 && i + 1 < length && resolutions[i + 1] === resolutionMs && times[i + 1]! - times[i]! !== resolutionMs) {
       const endMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
       const follows = kept > 0 && times[kept - 1]! > endMs - resolutionMs * 2
       // Histograms stay, because they are not added up over resets

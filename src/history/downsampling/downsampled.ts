@@ -73,7 +73,12 @@ function decodeCounter(chunk: Uint8Array, part: Uint8Array, startMs: number, end
     if (maxima.length > 0) into.push(timeMs, maxima.values[0]!)
   }
   if (hasResets && from > 0) pushMaximum(times[from]!)
-  for (let i = from; i < to; i++) into.push(times[i]!, values[i]!)
+  if (into.histograms === null) {
+    into.reserve(to - from)
+    into.times.set(times.subarray(from, to), into.length)
+    into.values.set(values.subarray(from, to), into.length)
+    into.length += to - from
+  } else for (let i = from; i < to; i++) into.push(times[i]!, values[i]!)
   if (hasResets && to < length) pushMaximum(times[to - 1]!)
 }
 

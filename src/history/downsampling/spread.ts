@@ -56,6 +56,11 @@ export class Spreader {
         copyPoint(columns, i, timeMs, 1, into)
         continue
       }
+      if (this.#isCounter && columns.histograms === null && !(to < wanted.length && wanted[to]! < timeMs)) {
+        // Fast path: no new sample comes before this point
+        into.push(timeMs, columns.values[i]!)
+        continue
+      }
       // The last point of a chunk has the time of its last sample, so a window begins at the point before it if no window is missing
       const windowAfterMs = beforeWindow(timeMs, resolutionMs)
       const follows = i > 0 && times[i - 1]! > windowAfterMs - resolutionMs

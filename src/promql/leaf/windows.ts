@@ -24,7 +24,7 @@ export function rangeOfSteps(leaf: Leaf, from: number, to: number): Readonly<{ s
 const [spanned, interrupted] = [1, 2]
 /** A distance of more than this many scrape intervals is a gap. */
 const gapIntervals = 1.5
-/** Assumed for a series with a single sample. */
+/** Assumed for a series with one or two samples. */
 const intervalMsDefault = 60_000
 
 /** Returns a source that notes the flags of each step in `coverage`, while a leaf reads it. */
@@ -51,7 +51,7 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   const mark = (flag: number, from: number, to: number): void => {
     for (let k = from; k < to; k++) coverage[k]! |= flag
   }
-  const distanceAt = (i: number): number => (i > 0 && i < length ? times[i]! - times[i - 1]! : Infinity)
+  const distanceAt = (i: number): number => (i > 0 && i < length ? times[i]! - times[i - 1]! : length > 2 ? Infinity : intervalMsDefault)
   let last = -1
   for (let i = 0; i < length; i++) {
     if (values[i] !== values[i] && isStaleAt(bits, i)) continue

@@ -68,6 +68,11 @@ export class IndexReader {
     return (this.#table ??= new PostingsTable(this.#file, this.version, this.toc.postingsTable))
   }
 
+  /** Frees the memory of the tables. They are read again when they are needed. */
+  forgetTables(): void {
+    this.#symbols = this.#table = null
+  }
+
   /** Length of a posting list, from its header. Not checked by the CRC, so it is only for planning. */
   postingsCount(offset: number): number {
     this.#cursor.reset(this.#file.read(offset + 4, 4), this.path, offset + 4)

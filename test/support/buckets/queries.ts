@@ -2,10 +2,10 @@
 import { HistoryQueries } from '../../../actors/history/querying.ts'
 import { localStorage } from '../../../actors/history/local-storage.ts'
 import { readLeaves } from '../../../actors/history/reads.ts'
-import { Cancel } from '../../../src/base/cancel.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
-import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
+import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
+import { Reservation } from '../../../src/base/query-memory/reservation.ts'
 import { Downsampler } from '../../../src/history/downsampling/downsampler.ts'
 import { History } from '../../../src/history/history.ts'
 import { counterReset, type Histogram } from '../../../src/model/histogram.ts'
@@ -23,8 +23,6 @@ import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { HistoryWorld } from './history.ts'
-
-const memory = new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes: Infinity, headBytes: 0 }, 1)))
 
 export type Series = Readonly<{ labels: Record<string, string>; samples: readonly (readonly [number, number | Histogram | 'stale'])[] }>
 /** For each series, its values by time. A native histogram is given by its count. */
@@ -147,8 +145,14 @@ export class QueryWorld extends HistoryWorld {
     return ulid
   }
 
-  async query(query: string, range: Range, { features, ...options } = {}): Promise<{ answer: Answer; warnings: string[] }> {
+  async query(
+    query: string,
+    range: Range,
+    { features, queryBytes = Infinity, ...options } = {},
+  ): Promise<{ answer: Answer; warnings: string[] }> {
     const { history } = this
+    const memory = new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes, headBytes: 0 }, 1)))
+    memory.pool.open(1, priorities.client, 0)
     const client = {
       status: history.status(),
       call: (_, request, signal, storage) => (this.calls++, readLeaves(history, request, { storage, clock: nodeClock(), memory }, signal)),
@@ -159,7 +163,7 @@ export class QueryWorld extends HistoryWorld {
     const budget = new Budget({ samplesMax: request.samplesMax })
     const evaluation = new Evaluation(planned, budget)
     const [hidden, warnings] = [[], []]
-    const signal = new Cancel()
+    const signal = new Reservation(memory, 1, priorities.client, () => {})
     for (const indexes of planned.stages) {
       const stage = await queries.stage(indexes.map((i) => evaluation.leaf(i)), request) // prettier-ignore
       const shards = [0, 1].map((shard) => stage.localLeaves.map((leaf) => this.#runLocally(leaf, shard, budget)))

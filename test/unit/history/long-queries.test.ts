@@ -117,6 +117,11 @@ it('holds the result in memory, not the samples, also over many batches and with
   await expect(made.query('count_over_time(x[2h])', at(90 * minute), { samplesMax: series - 1 })).rejects.toThrow('too many samples')
 })
 
+it('reserves memory for the list of series and for results', async () => {
+  await expect(shared.query('sum(x)', range, { queryBytes: 64 << 10 })).rejects.toThrow('not enough memory')
+  expect((await shared.query('sum(x)', range, { queryBytes: 2 << 20 })).answer).toHaveProperty('{}')
+})
+
 describe('a damaged block', () => {
   const damages = {
     missing: () => null,
