@@ -8,7 +8,6 @@ import type { Bucket } from '../../src/history/buckets/bucket.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { History } from '../../src/history/history.ts'
-import { counterReset, type Histogram } from '../../src/model/histogram.ts'
 import { labelsFromObject, printLabels } from '../../src/model/labels.ts'
 import { SampleColumns } from '../../src/model/samples.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
@@ -19,6 +18,7 @@ import { encodeChunks } from '../../src/tsdb/chunks/encode.ts'
 import { HistoryWorld, hour } from '../support/buckets/history.ts'
 import { freePort, temporaryDirectory } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
+import { histogramOf } from '../support/buckets/queries.ts'
 import { runThanos, startThanos, thanosMissing, type Thanos } from '../support/buckets/thanos.ts'
 import type { Sample } from '../support/tsdb/blocks.ts'
 
@@ -26,22 +26,6 @@ const day = 24 * hour
 /** Two whole ranges of two weeks, and some days that are merged less far. */
 const days = 32
 const startMs = Math.floor((Date.now() - 50 * day) / (14 * day)) * 14 * day
-
-/** Observations of a native histogram, all in one of its buckets. */
-const histogramOf = (count: number): Histogram => ({
-  isFloat: false,
-  schema: 0,
-  zeroThreshold: 0.001,
-  zeroCount: 0,
-  count,
-  sum: count * 3,
-  positiveSpans: [{ offset: 2, length: 1 }],
-  negativeSpans: [],
-  positiveBuckets: Float64Array.of(count),
-  negativeBuckets: new Float64Array(0),
-  customBounds: null,
-  counterReset: counterReset.unknown,
-})
 
 /** Uploads a block for each day. */
 async function fill(bucket: Bucket): Promise<void> {
@@ -160,12 +144,13 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
   }, 240_000)
 
   type Answer = Readonly<{ data: { result: { metric: Record<string, string>; values: [number, string][] }[] } }>
-  const ask = async (url: string, query: string, stepMs: number): Promise<Record<string, number[]>> => {
+  const ask = async (url: string, query: string, stepMs: number, more = {}): Promise<Record<string, number[]>> => {
     const range = {
       query,
       start: String((startMs + day) / 1000),
       end: String((startMs + days * day - 1) / 1000),
       step: String(stepMs / 1000),
+      ...more,
     }
     const answer = await fetch(`${url}/api/v1/query_range?${new URLSearchParams(range)}`)
     const { data } = (await answer.json()) as Answer
@@ -176,8 +161,10 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       ]),
     )
   }
-  // Thanos adds up the resets of a counter before it guesses the growth up to the ends of a range, so that guess may differ by one point
-  const increases = new Set(['sum by (cluster) (increase(requests_total[12h]))'])
+  // Thanos extrapolates downsampled counters to the ends of a range, and Promhive interpolates them. So these are compared with Thanos'
+  // answer from raw samples. A point has the value of up to one scrape interval before its time. And even in raw samples, Thanos adds up
+  // resets before it extrapolates, which changes the result right after a reset.
+  const increases = new Set(['sum by (cluster) (increase(requests_total[12h]))', 'histogram_count(increase(latency[12h]))'])
   const queries = [
     'temperature',
     'requests_total',
@@ -185,17 +172,17 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     'max_over_time(temperature[6h])',
     'sum_over_time(temperature[6h])',
     ...increases,
-    'histogram_count(increase(latency[12h]))',
   ]
   it.each([
-    ['samples', 15 * 60_000, 2 * 60_000],
-    ['points of 5 minutes', 0.5 * hour, 5 * 60_000],
-    ['points of an hour', 6 * hour, hour],
-  ])('gives the same answers from %s', async (_, stepMs, apartMs) => {
+    ['samples', 15 * 60_000, 0.003],
+    ['points of 5 minutes', 0.5 * hour, 0.01],
+    ['points of an hour', 6 * hour, 0.01],
+  ])('gives the same answers from %s', async (_, stepMs, increaseTolerance) => {
     const different: unknown[] = []
     for (const query of queries) {
-      const tolerance = increases.has(query) ? apartMs / (11 * hour) : 1e-9
-      const [theirs, mine] = [await ask(thanos.url, query, stepMs), await ask(server.url, query, stepMs)]
+      const tolerance = increases.has(query) ? increaseTolerance : 1e-9
+      const resolution = increases.has(query) ? { max_source_resolution: '0s' } : {}
+      const [theirs, mine] = [await ask(thanos.url, query, stepMs, resolution), await ask(server.url, query, stepMs)]
       expect(Object.keys(mine).length, query).toBeGreaterThan(0)
       expect(Object.keys(mine).sort(), query).toEqual(Object.keys(theirs).sort())
       for (const [name, values] of Object.entries(theirs)) {
