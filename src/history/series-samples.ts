@@ -100,7 +100,7 @@ export class SeriesSamples {
     const all = this.#piece
     all.clear()
     for (const piece of pieces) piece.decode('counter', all)
-    if (all.histograms === null) return endAt(into, joinCounters([all], into))
+    if (all.histograms === null) return endAt(into, joinCounters(all, into))
     for (let i = 0; i < all.length; i++) if (into.length === 0 || all.times[i]! > into.times[into.length - 1]!) copySample(all, i, into)
   }
 

@@ -1,8 +1,11 @@
 // CPU time and peak memory of long queries over a bucket, and of Thanos' store gateway and querier if they are installed (THANOS=… names
 // the program). Each query gets new processes, so caches are cold. Answers are compared with the formula of the generated samples.
 // With BENCH=1 30 days of 10,000 series at 60 s, otherwise of 12. BENCH_BUCKET names a directory that has these samples, compacted.
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { get } from 'node:http'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
@@ -71,7 +74,9 @@ async function measure(url: string, processes: readonly Process[], { query, time
   const parameters = new URLSearchParams({ query, ...(stepMs === 0 ? { time: range.start } : range) })
   const cpu = (): number => processes.reduce((sum, { pid }) => sum + cpuOf(pid), 0)
   const before = cpu()
-  const response = await (await fetch(`${url}/api/v1/${stepMs === 0 ? 'query' : 'query_range'}?${parameters}`)).json()
+  // `fetch` would give up after five minutes
+  const [body] = await once(get(`${url}/api/v1/${stepMs === 0 ? 'query' : 'query_range'}?${parameters}`), 'response')
+  const response = await json(body)
   const seconds = cpu() - before
   const peakOf = ({ pid }: Process): number => Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024
   const mib = processes.reduce((sum, one) => sum + peakOf(one), 0)

@@ -112,7 +112,9 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
         `--data-dir=${join(path, `compact ${name}`)}`,
         `--http-address=127.0.0.1:${await freePort()}`,
       ]
-      await Promise.all([runThanos('compact', ...flags), ...(both ? [compact(bucket)] : [])])
+      // Thanos fails if a file that it has listed is renamed before it is read. A supervisor would start it again
+      const runTheirs = () => runThanos('compact', ...flags)
+      await Promise.all([both ? runTheirs().catch(runTheirs) : runTheirs(), ...(both ? [compact(bucket)] : [])])
       expect(await blocksIn(bucket)).toEqual(await blocksIn(ours.bucket))
     },
     120_000,

@@ -1,30 +1,32 @@
 // Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the counter's true last
 // value, with the same timestamp.
-import { moveSample, type SampleColumns } from '../../model/samples.ts'
+import type { SampleColumns } from '../../model/samples.ts'
 import { beforeWindow, type Points } from '../points.ts'
 
 /**
  * Appends one counter without resets. Source: thanos pkg/compact/downsample/downsample.go, ApplyCounterResetsSeriesIterator.
- * @param pieces in the order of time; where they overlap, the first one counts.
+ * @param points floats, in the order of time; where they overlap, the first one counts.
  * @returns the true last value; NaN where there is none.
  */
-export function joinCounters(pieces: Iterable<SampleColumns>, into: SampleColumns): number {
+export function joinCounters({ length, times, values }: SampleColumns, into: SampleColumns): number {
+  into.reserve(length)
+  const { times: joinedTimes, values: totals } = into
+  let joined = into.length
   let lastMs = -Infinity
   let lastValue = NaN
   let total = 0
-  for (const { length, times, values } of pieces) {
-    for (let i = 0; i < length; i++) {
-      const value = values[i]!
-      if (value !== value) continue
-      const time = times[i]!
-      if (time > lastMs) {
-        total = lastMs === -Infinity ? value : total + (value >= lastValue ? value - lastValue : value)
-        into.push(time, total)
-        lastMs = time
-        lastValue = value
-      } else if (time === lastMs) lastValue = value
-    }
+  for (let i = 0; i < length; i++) {
+    const value = values[i]!
+    if (value !== value) continue
+    const time = times[i]!
+    if (time > lastMs) {
+      total = lastMs === -Infinity ? value : total + (value >= lastValue ? value - lastValue : value)
+      joinedTimes[joined] = lastMs = time
+      totals[joined++] = total
+      lastValue = value
+    } else if (time === lastMs) lastValue = value
   }
+  into.length = joined
   return lastValue
 }
 
@@ -41,23 +43,28 @@ export function endAt({ length, values }: SampleColumns, lastValue: number): voi
  */
 export function alignToWindows({ columns, resolutions }: Points): void {
   if (resolutions === null) return
-  const { times, weights, histograms, length } = columns
+  const { times, bits, weights, startTimes, histograms, length } = columns
   let kept = 0
-  for (let i = 0; i < length; i++) {
-    const resolutionMs = resolutions[i]!
-    if (resolutionMs > 0 && i + 1 < length && resolutions[i + 1] === resolutionMs && times[i + 1]! - times[i]! !== resolutionMs) {
-      const endMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
-      const follows = kept > 0 && times[kept - 1]! > endMs - resolutionMs * 2
-      // Histograms stay, because they are not added up over resets
-      if (times[i + 1]! <= endMs && follows && histograms === null) {
-        if (weights !== null) weights[i + 1]! += weights[i]!
-        continue
-      }
-      if (times[i + 1]! > endMs && times[i + 1]! <= endMs + resolutionMs) times[i] = endMs
-    }
-    resolutions[kept] = resolutionMs
-    moveSample(columns, i, kept++)
+  /** The points from here on have not been moved yet. They are moved together, because only about one in a hundred is dropped. */
+  let from = 0
+  const keepUntil = (to: number): void => {
+    for (const column of [times, resolutions, weights, startTimes, histograms]) column?.copyWithin(kept, from, to)
+    bits.copyWithin(kept * 2, from * 2, to * 2)
+    kept += to - from
   }
+  for (let i = 0; i + 1 < length; i++) {
+    const resolutionMs = resolutions[i]!
+    if (times[i + 1]! - times[i]! === resolutionMs || resolutionMs === 0 || resolutions[i + 1] !== resolutionMs) continue
+    const endMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
+    const previousMs = i > from ? times[i - 1]! : kept > 0 ? times[kept - 1]! : -Infinity
+    // Histograms stay, because they are not added up over resets
+    if (times[i + 1]! <= endMs && previousMs > endMs - resolutionMs * 2 && histograms === null) {
+      if (weights !== null) weights[i + 1]! += weights[i]!
+      keepUntil(i)
+      from = i + 1
+    } else if (times[i + 1]! > endMs && times[i + 1]! <= endMs + resolutionMs) times[i] = endMs
+  }
+  keepUntil(length)
   columns.length = kept
   resolutions.fill(0, kept, length)
 }

@@ -56,9 +56,9 @@ export class Spreader {
         copyPoint(columns, i, timeMs, 1, into)
         continue
       }
-      if (this.#isCounter && columns.histograms === null && !(to < wanted.length && wanted[to]! < timeMs)) {
-        // Fast path: no new sample comes before this point
-        into.push(timeMs, columns.values[i]!)
+      const nextMs = to < wanted.length ? wanted[to]! : Infinity
+      if (this.#isCounter && timeMs <= nextMs && columns.histograms === null && into.startTimes === null) {
+        i = copyFloats(columns, resolutions!, i, nextMs, into) - 1
         continue
       }
       // The last point of a chunk has the time of its last sample, so a window begins at the point before it if no window is missing
@@ -129,6 +129,21 @@ export class Spreader {
       into.push(timeMs, value.sum, end.counterReset === counterReset.gauge ? value : withCounterReset(value, hint))
     }
   }
+}
+
+/** Copies downsampled points from `from` on, up to a time. Most points need nothing else. @returns the index after the last one. */
+function copyFloats(columns: SampleColumns, resolutions: Float64Array, from: number, untilMs: number, into: SampleColumns): number {
+  const { times, values, length } = columns
+  into.reserve(length - from)
+  const { times: intoTimes, values: intoValues } = into
+  let i = from
+  let at = into.length
+  for (; i < length && times[i]! <= untilMs && resolutions[i]! > 0; i++, at++) {
+    intoTimes[at] = times[i]!
+    intoValues[at] = values[i]!
+  }
+  into.length = at
+  return i
 }
 
 /** @param share of the point's samples that the copy stands for. */
