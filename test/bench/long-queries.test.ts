@@ -105,12 +105,14 @@ it.each(cases)('$query', { timeout: 3_600_000 }, async (one) => {
     `${seconds.toFixed(1)} s CPU, ${mib.toFixed()} MiB, largest error ${error.toExponential(1)}`
   try {
     const server = await home.start(`--objstore.config-file=${config}`, '--history.compact=off', ...flags)
-    const own = await measure(server.url, [server.process], one).finally(() => server.stop('SIGKILL'))
+    const own = await measure(server.url, [server.process], one)
+    await server.stop('SIGKILL')
     if (isLarge) console.log(`${one.query}\n  Promhive: ${text(own)}`)
     expect(own.error).toBeLessThan(one.tolerance)
     if (!compares) return
     const thanos = await startThanos(config, join(home.path, 'store'), ...flags)
-    const theirs = await measure(thanos.url, thanos.processes, one).finally(() => thanos.close())
+    const theirs = await measure(thanos.url, thanos.processes, one)
+    await thanos.close()
     console.log(
       `  Thanos: ${text(theirs)}\n  ratios: CPU ${(own.seconds / theirs.seconds).toFixed(2)}, memory ${(own.mib / theirs.mib).toFixed(2)}`,
     )
