@@ -32,6 +32,9 @@ export type NotifierDependencies<R> = Readonly<{
   own: ((alerts: readonly OutgoingAlert[]) => void) | null
 }>
 
+/** `relabel`: the entry's own alert_relabel_configs. */
+export type AlertmanagerConnection = Readonly<{ url: string; client: HttpClient; timeoutMs: number; relabel: Relabel | null }>
+
 /** An entry of `alerting.alertmanagers`, with the Alertmanagers that discovery has found. */
 type Entry<R> = {
   options: AlertmanagerOptions<R>
@@ -125,6 +128,13 @@ export class Notifier<R> {
       active: entries.flatMap((entry) => [...entry.alertmanagers.keys()]),
       dropped: entries.flatMap((entry) => entry.dropped),
     }
+  }
+
+  /** The Alertmanagers to which alerts are sent, for other requests to them. `url` is that of their alerts. */
+  connections(): AlertmanagerConnection[] {
+    return [...this.#entries.values()].flatMap(({ alertmanagers, client, options, relabelAlerts: relabel }) =>
+      Array.from(alertmanagers.keys(), (url) => ({ url, client, timeoutMs: options.timeoutMs, relabel })),
+    )
   }
 
   /** Accepts no more alerts. Resolves when the queues are drained (or dropped, depending on the flag) and connections are closed. */

@@ -1,6 +1,5 @@
 // Runs an actor (machine.ts) for each rule group of this node. In a hive, each group has one owner, and groups
 // are started and stopped as the ownership changes.
-import { escapeQuery } from '../../src/base/escapes.ts'
 import { Serial } from '../../src/base/serial.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
@@ -10,14 +9,13 @@ import { compareText } from '../../src/model/labels.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
-import type { Alert } from '../../src/rules/alerting-rule.ts'
 import type { RuleEnvironment } from '../../src/rules/group.ts'
 import { readExpression, type Expression } from '../../src/rules/expression.ts'
 import { EvaluationPlaces, GroupState, groupKey, ruleSettings } from '../../src/rules/group.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
-import { groupPhaseMs } from '../../src/rules/slots.ts'
+import { groupPhaseMs, sharedFile } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { groupItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -27,6 +25,7 @@ import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
 import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
+import { outgoing } from './outgoing-alert.ts'
 import { retryingQuery } from './retrying-query.ts'
 
 export type RuleManagerDependencies = Readonly<{
@@ -343,21 +342,6 @@ export class RuleManager {
 /** A text that is equal for groups with the same definition. The position in the file does not matter. */
 function definitionOf(group: RuleGroup, intervalMs: number): string {
   return JSON.stringify({ ...group, intervalMs, rules: group.rules.map((rule) => ({ ...rule, position: null })) })
-}
-
-function outgoing(alert: Alert, expr: string, externalUrl: string): OutgoingAlert {
-  return {
-    labels: alert.labels,
-    annotations: alert.annotations,
-    startsAtMs: alert.firedAtMs ?? alert.activeAtMs,
-    endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? alert.activeAtMs,
-    generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
-  }
-}
-
-/** The base name of a rule file, which is the same on all nodes of a hive even if their directories differ. */
-function sharedFile(file: string): string {
-  return file.slice(file.lastIndexOf('/') + 1)
 }
 
 /** Names a rule in the same way on all nodes. */

@@ -45,5 +45,25 @@ export const limits = {
   seriesLimitsBytesMax: 64 << 10,
 } as const
 
+/** Limits of one backtest of rules. */
+export const backtestLimits = {
+  /** Size of the rule file in a request. */
+  rulesBytesMax: 256 << 10,
+  /** Evaluations of all rules together, for a request and for the tool. */
+  evaluationsMax: 1_000_000,
+  toolEvaluationsMax: 50_000_000,
+  /** Number of series that a rule returns in one evaluation. */
+  seriesMax: 1_000,
+  /** Number of times that alerts become active; then the characters of all their labels and annotations. */
+  periodsMax: 50_000,
+  textMax: 16 << 20,
+  /** Number of failed evaluations of a rule. */
+  failuresMax: 1_000,
+  /** Samples of the alerts of other rules that are replayed. */
+  otherSamplesMax: 2_000_000,
+  /** Number of backtests that a server runs at the same time. */
+  concurrencyMax: 2,
+} as const
+
 assert(limits.walRecordBytesMax * 2 <= limits.walSegmentBytes, 'a WAL segment must hold two of the largest records')
 assert(limits.batchBytes * 2 <= limits.walRecordBytesMax, 'a full batch must fit a WAL record')

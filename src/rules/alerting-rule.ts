@@ -3,8 +3,8 @@ import type { Labels } from '../model/labels.ts'
 import { labelsKey, metricNameLabel } from '../model/labels.ts'
 import { metadataLabels } from '../model/metadata.ts'
 import { alertTemplateData, isPlain, parseAlertTemplate, templateSamples, templateValue } from '../template/alert-template.ts'
-import type { Expansion, ParsedTemplate } from '../template/expand.ts'
-import { expand, expandNow } from '../template/expand.ts'
+import type { ExpandLimits, Expansion, ParsedTemplate } from '../template/expand.ts'
+import { defaultExpandLimits, expand, expandNow } from '../template/expand.ts'
 import type { TemplateEnv } from '../template/functions.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
@@ -76,6 +76,8 @@ export type AlertEvaluation = Readonly<{
   query: QueryFunction
   signal: AbortSignal
   monotonicMs: () => number
+  /** Default: the usual limits. */
+  templateLimits?: ExpandLimits
   /** Called for every expansion of a template; `failure` is null if it worked. */
   expanded: (failure: string | null) => void
 }>
@@ -288,7 +290,7 @@ export class AlertingRule {
 
   /** Returns a promise only if the template runs a query. */
   #expand(text: Text, data: unknown, env: TemplateEnv, evaluation: AlertEvaluation): string | Promise<string> {
-    const { expanded, monotonicMs } = evaluation
+    const { expanded, monotonicMs, templateLimits: limits = defaultExpandLimits } = evaluation
     if (typeof text === 'string') {
       expanded(null)
       return text
@@ -296,7 +298,7 @@ export class AlertingRule {
     if (text.kind === 'failed')
       return this.#finish({ kind: 'failed', message: `error parsing template __alert_${this.options.name}: ${text.message}` }, evaluation)
     const { template } = text
-    const now = expandNow(template, { env, data, monotonicMs })
+    const now = expandNow(template, { env, data, monotonicMs, limits })
     if (now !== null) return this.#finish(inTemplate(template.name, now), evaluation)
     const respond = async (expr: string): Promise<unknown> => {
       const { labels, values, histograms, lacks } = await evaluation.query(expr, evaluation.timeMs, evaluation.signal)
@@ -304,7 +306,7 @@ export class AlertingRule {
       if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
       return templateSamples(labels, values, histograms)
     }
-    return expand(template, { env, data, monotonicMs, answer: respond }).then((result) =>
+    return expand(template, { env, data, monotonicMs, limits, answer: respond }).then((result) =>
       this.#finish(inTemplate(template.name, result), evaluation),
     )
   }

@@ -20,21 +20,31 @@ export function readExpression(text: string, features: PromqlFeatures): Expressi
 
 /** All selectors below a node, in the order of the text. */
 export function selectorsOf(expr: Expr): VectorSelector[] {
+  return nodesOf(expr).filter((node) => node.kind === 'selector')
+}
+
+/** A node and all nodes below it, in the order of the text. */
+export function nodesOf(expr: Expr, found: Expr[] = []): Expr[] {
+  found.push(expr)
+  for (const child of childrenOf(expr)) nodesOf(child, found)
+  return found
+}
+
+function childrenOf(expr: Expr): readonly Expr[] {
   switch (expr.kind) {
-    case 'selector':
-      return [expr]
     case 'matrix':
       return [expr.selector]
     case 'subquery':
     case 'unary':
     case 'paren':
-      return selectorsOf(expr.expr)
+      return [expr.expr]
     case 'call':
-      return expr.args.flatMap(selectorsOf)
+      return expr.args
     case 'aggregate':
-      return [...(expr.param === null ? [] : selectorsOf(expr.param)), ...selectorsOf(expr.expr)]
+      return expr.param === null ? [expr.expr] : [expr.param, expr.expr]
     case 'binary':
-      return [...selectorsOf(expr.left), ...selectorsOf(expr.right)]
+      return [expr.left, expr.right]
+    case 'selector':
     case 'number':
     case 'string':
       return []

@@ -12,6 +12,11 @@ export function groupPhaseMs(file: string, name: string, intervalMs: number): nu
   return Number((hash % (BigInt(intervalMs) * 1_000_000n)) / 1_000_000n)
 }
 
+/** The base name of a rule file, which is the same on all nodes of a hive even if their directories differ. */
+export function sharedFile(file: string): string {
+  return file.slice(file.lastIndexOf('/') + 1)
+}
+
 /** The last slot at or before `nowMs`. */
 export function slotBefore(nowMs: number, intervalMs: number, phaseMs: number): number {
   return Math.floor((nowMs - phaseMs) / intervalMs) * intervalMs + phaseMs

@@ -50,6 +50,8 @@ export type ExecutionLimits = Readonly<{
   stepsMax: number
   /** Limit of templates within templates, and of nesting within them. */
   depthMax: number
+  /** Limit of a function's result in UTF-16 units. Default: `textMax`. */
+  resultMax?: number
 }>
 
 /** Remaining steps, for all executions of one expansion. `late` tells whether the time is over. */
@@ -481,9 +483,10 @@ export class Execution<E> {
       return this.#fail(`error calling ${name}: ${thrown.message}`)
     }
     const text = stringOf(result)
-    if (text !== null && text.length > textMax) {
+    const { resultMax = textMax } = this.#limits
+    if (text !== null && text.length > resultMax) {
       this.#node = at
-      this.#fail(`error calling ${name}: result of ${text.length} characters is over the limit of ${textMax}`)
+      this.#fail(`error calling ${name}: result of ${text.length} characters is over the limit of ${resultMax}`)
     }
     return result
   }

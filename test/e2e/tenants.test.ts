@@ -118,7 +118,7 @@ describe.each(shapes)('%s', (_, count) => {
   it('shows nothing of other tenants on any route, and refuses tenants where it cannot restrict them', async () => {
     const parameters = new URLSearchParams({
       query: '{__name__=~".+"}', 'match[]': '{__name__=~".+"}', start: nowMs / 1000 - 60, end: nowMs / 1000 + 600, step: 60, label: 'owner',
-      include_metadata: true, filter: 'alertname=~".+"', labels: '{"a":"b"}', scrapePool: '', uid: 'job:shared', limit: 1000,
+      rules: '{groups: [{name: g, rules: [{alert: A, expr: load}]}]}', time: Date.now() / 1000, include_metadata: true, filter: 'alertname=~".+"', labels: '{"a":"b"}', scrapePool: '', uid: 'job:shared', limit: 1000,
     }) // prettier-ignore
     const reads = routes.filter(({ method, right, path }) => method === 'GET' && right === 'read' && !/live$|^\/api\/grpc/.test(path))
     const embedded = reads.filter(
@@ -162,6 +162,24 @@ describe.each(shapes)('%s', (_, count) => {
     const [samples] = decodeReadResponse(await read([0]), 1 << 20)
     expect(samples.map(({ labels }) => labels.join())).toEqual(['__name__,hits,instance,a,job,app,tenant_id,shop'])
     expect((await read([1])).toString().match(/shop|bank/g)).toEqual(['shop'])
+  })
+
+  it("backtests over the tenant's own series, also in templates, and routes only its own alerts", async () => {
+    const backtest = async (token, rule) => {
+      const form = new URLSearchParams({ rules: JSON.stringify({ groups: [{ name: 'g', rules: [rule] }] }), start: nowMs / 1000 - 1 })
+      return (await (await get(`${node.server}/api/promhive/backtest?${form}`, token)).json()).data
+    }
+    const rule = { alert: 'A', expr: 'hits', annotations: { all: '{{ query "count(hits)" | first | value }}' } }
+    const counts = ({ rules: [{ alerts }] }) => alerts.map(({ labels, periods }) => `${labels.tenant_id} ${periods[0].annotations.all}`)
+    expect(counts(await backtest('gateway', rule)).sort()).toEqual(['bank 2', 'shop 2'])
+    const own = await backtest('shop', rule)
+    expect([counts(own), own.notifications.receivers.length, own.warnings]).toEqual([['shop 1'], 1, []])
+    expect((await get(`${node.server}/alertmanager/api/promhive/routes`, 'shop')).status).toBe(403)
+    const foreign = await backtest('shop', { ...rule, labels: { tenant_id: 'bank' } })
+    expect([foreign.notifications.receivers, foreign.warnings]).toEqual([
+      [],
+      [expect.stringContaining('lack the labels {tenant_id="shop"}')],
+    ])
   })
 
   it('restricts series that the query does not name, and adds no label to absent()', async () => {

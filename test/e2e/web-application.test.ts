@@ -156,6 +156,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['notifications', 'Why was somebody told'],
       ['silences', 'No silences'],
       ['rules', 'every 1 s'],
+      ['draft?expr=hostile>7&for=0s&last=5m', 'It would have fired once'],
       ['targets', '1 of 1 up'],
       ['cluster', 'This server is alone'],
       ['history', 'This server has no bucket'],

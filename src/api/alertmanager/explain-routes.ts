@@ -13,6 +13,7 @@
 // /api/promhive/receivers: the receivers of an alert with these labels, and the routes that lead to them.
 //
 //   ?labels={"severity":"page"}
+import { routingOutline } from '../../alerting/routing/outline.ts'
 import type { DecisionResponse, DecisionsResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { AlertIdentity } from '../../alerting/alerts/alert.ts'
 import { matchesAll, printMatchers } from '../../alerting/matching/matchers.ts'
@@ -70,6 +71,17 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       forTenants: true,
       api: true,
       handler: ({ form, scope }) => json(receiversOf(backend, form, scope)),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/routes',
+      right: 'read',
+      api: true,
+      handler: ({ scope }) => {
+        // The server passes on requests of tenants to its embedded Alertmanager
+        if (scope !== null) throw new PromhiveError('FORBIDDEN', 'routes concern all tenants, but the request is restricted to some')
+        return json(routingOutline(backend.configYaml))
+      },
     },
     {
       methods: ['GET'],

@@ -6,6 +6,7 @@ import type { AssetsBackend } from '../edge/application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'
 import type { Handler } from '../edge/routes.ts'
 import type { AdminBackend } from './admin-routes.ts'
+import type { BacktestBackend } from './backtest-routes.ts'
 import type { ClusterBackend } from './cluster-routes.ts'
 import type { DashboardsBackend } from './dashboards/read-routes.ts'
 import type { EdgeOf, RequestOrigin } from './prometheus-edge.ts'
@@ -25,6 +26,7 @@ export interface ApiBackend {
   readonly series: SeriesBackend
   readonly targets: TargetsBackend
   readonly rules: RulesBackend
+  readonly backtests: BacktestBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend
   readonly admin: AdminBackend

@@ -10,6 +10,7 @@ import { type Api, type EdgeTools, startEdge } from '../edge/server.ts'
 import { adminRoutes } from './admin-routes.ts'
 import { applicationRoutes } from './application-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
+import { backtestRoutes } from './backtest-routes.ts'
 import { backupRoutes } from './backup-routes.ts'
 import { clusterRoutes } from './cluster-routes.ts'
 import { dashboardEditRoutes } from './dashboards/edit-routes.ts'
@@ -174,6 +175,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
     ...scoped(applicationRoutes),
     ...scoped((own) => [queryPlanRoute(own)]),
+    ...scoped(backtestRoutes),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...scoped(dashboardRoutes),

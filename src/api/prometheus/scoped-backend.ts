@@ -8,6 +8,7 @@ import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Scope } from '../../model/scope.ts'
 import type { ApiBackend } from './backend.ts'
+import type { BacktestBackend } from './backtest-routes.ts'
 import { maxTimeMs, minTimeMs } from './parameters.ts'
 import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
@@ -27,6 +28,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     series,
     targets,
     rules,
+    backtests: scopedBacktests(backend.backtests, scope),
     dashboards: backend.dashboards.over({ labelValues, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }),
     cluster: null,
   }
@@ -46,6 +48,13 @@ function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): Query
     known: closed,
     stop: closed,
     lookbackMs: queries.lookbackMs,
+  }
+}
+
+function scopedBacktests(backtests: BacktestBackend, scope: Scope): BacktestBackend {
+  return {
+    run: (request, range, signal) => backtests.run({ ...request, scope }, range, signal),
+    unitTest: (request, firing, signal) => backtests.unitTest({ ...request, scope }, firing, signal),
   }
 }
 

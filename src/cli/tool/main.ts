@@ -105,6 +105,7 @@ function commands(io: ToolIo, ended: (code: number) => void): Command {
   debugCommands(group(program, 'debug', 'Fetches profiles and metrics of a server into debug.tar.gz.'), verb, io)
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)
+  backtestCommand(program, verb, features, io)
   tsdbCommands(group(program, 'tsdb', 'Inspects and fills data directories.'), verb, group, features, io)
   bucketCommands(group(program, 'bucket', 'Inspects and cleans a bucket with Thanos blocks.'), verb, io)
   promqlCommands(group(program, 'promql', 'Formats and edits PromQL (needs --experimental).'), verb, group, features, program, io)
@@ -280,6 +281,39 @@ function testCommands(test: Command, verb: Verb, features: () => PromqlFeatures,
   }).option('--json', 'print one JSON object', false)
 }
 type TestFlags = { run: string[]; debug: boolean; diff: boolean; ignoreUnknownFields: boolean }
+
+function backtestCommand(program: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
+  const about = 'Shows when alerting rules would have fired over the samples of a server, and who would have been notified.'
+  verb(program, 'backtest <files...>', about, async (files: string[], flags: BacktestFlags) => {
+    const { backtestFiles } = await import('./backtest.ts')
+    const options = {
+      server: { url: flags.url, httpConfigFile: flags['http.config.file'], headers: flags.header },
+      lastMs: flags.last,
+      end: flags.end,
+      alertmanagerFile: flags['alertmanager.config.file'],
+      alertmanagerUrl: flags['alertmanager.url'],
+      format: flags.format,
+      notificationsMax: flags.maxNotifications,
+      timeoutMs: flags.timeout,
+      features: features(),
+    }
+    return backtestFiles(files, options, io, toolPorts)
+  })
+    .option('--url <url>', 'the server: Promhive, Prometheus, or another one with their query API', 'http://localhost:9090')
+    .addOption(new Option('--last <duration>', 'length of the time range').argParser(readDuration).default(86_400_000, '1d'))
+    .option('--end <time>', 'RFC 3339 or Unix seconds, default now', '')
+    .option('--alertmanager.config.file <file>', "file with the routes, default those of the server's embedded Alertmanager", '')
+    .addOption(new Option('--alertmanager.url <url>', 'Alertmanager with the routes').default('').conflicts('alertmanager.config.file'))
+    .addOption(
+      new Option('--max-notifications <count>', 'exit with status 3 if there are more').argParser(readInteger).default(Infinity, 'any'),
+    )
+    .addOption(new Option('-o, --format <format>', 'output format').choices(['text', 'json']).default('text'))
+    .addOption(new Option('--timeout <duration>', 'maximum time for the whole backtest').argParser(readDuration).default(1_800_000, '30m'))
+    .option('--http.config.file <file>', httpConfigHelp, '')
+    .addOption(headerOption())
+}
+type BacktestFlags = Record<'url' | 'end' | 'http.config.file' | 'alertmanager.config.file' | 'alertmanager.url', string> &
+  Record<'last' | 'maxNotifications' | 'timeout', number> & { format: 'text' | 'json'; header: Record<string, string> }
 
 function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
   const bucketVerb = (name: string, about: string, run: (tool: BucketTool, flags: never) => Promise<number>): Command =>

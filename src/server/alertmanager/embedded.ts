@@ -1,6 +1,7 @@
 // The Alertmanager inside `promhive serve`. It has its own address, files and metrics, and gets alerts by function calls.
 import type { Handler } from '../../api/edge/routes.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { embeddedAlertmanagerFlagTable } from '../../config/alertmanager/embedded-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
@@ -21,6 +22,7 @@ export type EmbeddedAlertmanager = Readonly<{
   take: (alerts: readonly OutgoingAlert[]) => void
   /** The handler for a GET of this path of its API; null if there is none. */
   read: (path: string) => Handler | null
+  config: () => AlertmanagerConfig
   reload: () => Promise<void>
   stop: () => Promise<void>
 }>
@@ -54,6 +56,7 @@ export function embeddedAlertmanager(
         })),
       ),
     read: (path) => server.read(path),
+    config: () => server.config,
     reload: () => server.reload(),
     stop: () => server.stop(),
   }

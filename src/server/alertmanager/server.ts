@@ -98,6 +98,11 @@ export class AlertmanagerServer {
     return this.#api?.addresses ?? []
   }
 
+  /** The configuration in use. */
+  get config(): AlertmanagerConfig {
+    return this.#open?.alertmanager.config ?? this.#first
+  }
+
   /**
    * Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address.
    * @param hostNotices those of the server that contains this Alertmanager

@@ -20,6 +20,8 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { flagsForApi, serveFlagDefaults } from '../../config/serve-flags.ts'
+import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import type { AlertmanagerConnection } from '../../../actors/notifier/notifier.ts'
 import type { QueryService } from '../../../actors/query/query-service.ts'
 import { channels, type Channel, type Pause } from '../../../protocols/bus/control.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
@@ -83,6 +85,9 @@ export type BackendDependencies = Readonly<{
   admin: () => ApiBackend['admin']
   cluster: ClusterBackend | null
   alertmanager: ApiBackend['alertmanager']
+  /** Null without an embedded Alertmanager. */
+  ownAlertmanagerConfig: () => AlertmanagerConfig | null
+  alertmanagerConnections: () => readonly AlertmanagerConnection[]
   /** Asks this node's control plane. */
   request: <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 }>
@@ -164,6 +169,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       pause: (address, forMs) =>
         deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
     },
+    backtests: backtestBackend(deps),
     status: statusBackend(deps),
     admin: {
       deleteSeries: (matchers, startMs, endMs) => deps.admin().deleteSeries(matchers, startMs, endMs),
@@ -219,6 +225,17 @@ function cardinalityBackend(deps: BackendDependencies, dashboards: MetricUseDepe
       return counting(deps, signal, (reservation) => seriesGrowth(deps.storage().holders, query, times, reservation))
     },
     use: (metrics, signal) => metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
+  }
+}
+
+/** Loads the code of backtests with the first one. */
+function backtestBackend(deps: BackendDependencies): ApiBackend['backtests'] {
+  let backend: Promise<ApiBackend['backtests']> | null = null
+  const open = (): Promise<ApiBackend['backtests']> =>
+    (backend ??= import('../backtest/server-backtests.ts').then(({ ServerBacktests }) => new ServerBacktests(deps)))
+  return {
+    run: async (request, range, signal) => (await open()).run(request, range, signal),
+    unitTest: async (request, firing, signal) => (await open()).unitTest(request, firing, signal),
   }
 }
 

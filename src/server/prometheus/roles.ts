@@ -13,7 +13,7 @@ import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
-import type { Notifier } from '../../../actors/notifier/notifier.ts'
+import type { AlertmanagerConnection, Notifier } from '../../../actors/notifier/notifier.ts'
 import { ActiveQueries } from '../../../actors/query/active-queries.ts'
 import { QueryLog } from '../../../actors/query/query-log.ts'
 import type { QueryService } from '../../../actors/query/query-service.ts'
@@ -145,6 +145,10 @@ export class Roles {
     control.handle(channels.pauseTargets, (order) => scrapes.pause(order))
     control.handle(channels.pauseGroup, (order) => rules.pause(order))
     control.handle(channels.pauses, () => this.#pauses.all())
+  }
+
+  alertmanagerConnections(): AlertmanagerConnection[] {
+    return this.#notifier.connections()
   }
 
   /** Applies a configuration to all parts. */

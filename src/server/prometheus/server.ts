@@ -437,6 +437,8 @@ export class Server {
               () => member.hive.natsFull(),
             ),
       alertmanager: this.#shownAlertmanager(),
+      ownAlertmanagerConfig: () => this.#deps.alertmanager?.config() ?? null,
+      alertmanagerConnections: () => opened(this.#opened).roles.alertmanagerConnections(),
       otlp: this.#otlp,
       profiles: profilesBackend({
         profiler,

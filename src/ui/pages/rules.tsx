@@ -7,6 +7,7 @@ import { Chips, Filter, matches, Problem, State, stateChips } from '../parts/ele
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { shownMax } from '../settings.ts'
 import { agoText, durationText } from '../text.ts'
+import { draftParameters } from './parts/draft-rule.ts'
 
 type Group = RulesData['groups'][number]
 
@@ -68,6 +69,7 @@ export default function RulesPage() {
               <a class="push" href={`query?${new URLSearchParams({ 'g0.expr': rule.query, 'g0.tab': 'graph' }).toString()}`}>
                 Graph
               </a>
+              {rule.type === 'alerting' && <a href={backtestLink(group, rule)}>Backtest</a>}
               <pre>{rule.query}</pre>
               <Problem text={rule.lastError ?? ''} />
             </div>
@@ -78,6 +80,15 @@ export default function RulesPage() {
       {shown.length > shownMax() && <p class="hint">{shown.length - shownMax()} more groups: filter to see them.</p>}
     </>
   )
+}
+
+/** Opens a rule as a draft, with the evaluation times of its group. */
+function backtestLink({ name: group, interval }: Group, rule: AlertingRuleData): string {
+  const durationOf = (seconds: number): string =>
+    seconds === 0 ? '' : seconds % 60 === 0 ? `${seconds / 60}m` : seconds % 1 === 0 ? `${seconds}s` : `${Math.round(seconds * 1000)}ms`
+  const durations = { for: durationOf(rule.duration), keepFiringFor: durationOf(rule.keepFiringFor ?? 0), interval: durationOf(interval) }
+  const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
+  return `draft?${draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts }).toString()}`
 }
 
 function Orders({ of: { name, file, pausedUntil }, done }: { of: Group; done: () => void }) {

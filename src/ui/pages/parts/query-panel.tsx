@@ -119,6 +119,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
           </Button>
           <CopyLink />
           <AddToDashboard exprs={typed} />
+          <DraftLink expr={typed[0] ?? ''} />
         </div>
       </form>
       <div class="bar">
@@ -201,6 +202,14 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
     return { wanted, isChanged }
   }
   return { typed, version, write, replace, submit }
+}
+
+function DraftLink({ expr }: { expr: string }) {
+  return expr.trim() === '' ? null : (
+    <a class="plain" href={`draft?${new URLSearchParams({ expr }).toString()}`}>
+      Draft an alert
+    </a>
+  )
 }
 
 function RunButton({ isRunning, cancel }: { isRunning: boolean; cancel: () => void }) {

@@ -1,0 +1,26 @@
+import { parse } from 'yaml'
+
+/** A receiver without anything that says where its notifications go: `{name: 'team', slack_configs: [{send_resolved: true}]}`. */
+export type ReceiverOutline = Readonly<{ name: string; [section: `${string}_configs`]: readonly Readonly<{ send_resolved: boolean }>[] }>
+
+/** The sections of a configuration that decide who is notified when, as plain data. */
+export type RoutingOutline = Readonly<{ receivers: readonly ReceiverOutline[] }> &
+  Readonly<Record<'route' | 'inhibit_rules' | 'time_intervals' | 'mute_time_intervals', unknown>>
+
+/** The lists of a receiver's integrations, by names such as `slack`. */
+export function integrationsOf(receiver: ReceiverOutline): (readonly [name: string, entries: ReceiverOutline[`${string}_configs`]])[] {
+  const sections = Object.keys(receiver).filter((key): key is `${string}_configs` => key.endsWith('_configs'))
+  return sections.map((key) => [key.slice(0, -'_configs'.length), receiver[key]!])
+}
+
+/** @param printed a configuration as any version of Alertmanager prints it, or an outline as JSON. Throws if it is neither. */
+export function routingOutline(printed: string): RoutingOutline {
+  const { route, inhibit_rules, time_intervals, mute_time_intervals, receivers } = parse(printed) as RoutingOutline
+  const outlineOf = (receiver: ReceiverOutline): ReceiverOutline => ({
+    name: receiver.name,
+    ...Object.fromEntries(
+      integrationsOf(receiver).map(([name, entries]) => [`${name}_configs`, entries.map(({ send_resolved }) => ({ send_resolved }))]),
+    ),
+  })
+  return { route, inhibit_rules, time_intervals, mute_time_intervals, receivers: receivers.map(outlineOf) }
+}

@@ -1,0 +1,59 @@
+// Backtests: what alerting rules would have done in the past, and unit tests made from that. Neither changes anything.
+import type { Backtest } from '../../../protocols/http/backtest.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { backtestLimits } from '../../base/limits.ts'
+import type { Scope } from '../../model/scope.ts'
+import { success } from '../edge/envelope.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
+import { invalidParameter, timeOf, timeOr } from './parameters.ts'
+import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
+
+export type BacktestRequest = Readonly<{
+  /** The text of a rule file. */
+  rules: string
+  /** Restricts all queries, and the alerts that are routed (scoped-backend.ts). */
+  scope?: Scope
+  origin: RequestOrigin
+}>
+
+export interface BacktestBackend {
+  run(request: BacktestRequest, range: Readonly<{ startMs: number; endMs: number }>, signal: Cancellation): Promise<Backtest>
+  /**
+   * Returns a file for `promtool test rules` about the first alerting rule, with the stored samples that made it fire.
+   * @param firing a time at which the rule began to fire, and a selector such as `{instance="a"}` for the alert.
+   */
+  unitTest(request: BacktestRequest, firing: Readonly<{ atMs: number; alert: string }>, signal: Cancellation): Promise<string>
+}
+
+export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBackend }>>): Route[] {
+  const { backend, clock } = edge
+  const shared = { methods: ['GET', 'POST'], readsOnly: true, right: 'read', forTenants: true, api: true, serverOnly: true } as const
+  const requestOf = (request: ApiRequest): BacktestRequest => {
+    const rules = request.form.first('rules')
+    const { rulesBytesMax } = backtestLimits
+    if (Buffer.byteLength(rules) > rulesBytesMax)
+      throw new PromhiveError('TOO_LARGE', `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`)
+    return { rules, origin: originOf(edge, request) }
+  }
+  return [
+    {
+      ...shared,
+      path: '/api/promhive/backtest',
+      handler: async (request) => {
+        const startMs = timeOf(request.form, 'start')
+        const endMs = Math.min(timeOr(request.form, 'end', Infinity), clock.nowMs())
+        if (endMs <= startMs) throw invalidParameter('start', 'must be before the end, and in the past')
+        return success(await backend.backtests.run(requestOf(request), { startMs, endMs }, request.cancellation))
+      },
+    },
+    {
+      ...shared,
+      path: '/api/promhive/backtest/unit_test',
+      handler: async (request) => {
+        const firing = { atMs: timeOf(request.form, 'time'), alert: request.form.first('alert') }
+        return success(await backend.backtests.unitTest(requestOf(request), firing, request.cancellation))
+      },
+    },
+  ]
+}

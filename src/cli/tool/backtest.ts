@@ -1,0 +1,207 @@
+// `backtest`: runs alerting rules over the past samples of a server. It uses only Prometheus' API, and evaluates the rules itself.
+import { parse } from 'yaml'
+import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
+import { Cancel } from '../../base/cancel.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { showHidden } from '../../base/hidden-characters.ts'
+import { backtestLimits } from '../../base/limits.ts'
+import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { parseConfig } from '../../config/prometheus-config.ts'
+import { loadRuleFiles } from '../../config/rule-files.ts'
+import { parseDuration, printDuration } from '../../model/duration.ts'
+import { labelsFromObject } from '../../model/labels.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Http } from '../../ports/http.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import { defaultRuleFlags } from '../../rules/options.ts'
+import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
+import { Allowance } from '../../server/backtest/allowance.ts'
+import { backtest, type BacktestedServer, type BacktestOptions } from '../../server/backtest/backtest.ts'
+import { runningRoutes } from '../../server/backtest/running-routes.ts'
+import { decodeSeries, type Source } from '../../server/backtest/source.ts'
+import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
+import { layOutColumns } from '../amtool/columns.ts'
+import { ApiClient, readNamedTime, secondsText, serverOf, type ApiServer } from './api-client.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+
+export type BacktestFlags = Readonly<{
+  server: ApiServer
+  lastMs: number
+  /** '' for now. */
+  end: string
+  /** '' if not given. */
+  alertmanagerFile: string
+  alertmanagerUrl: string
+  format: 'text' | 'json'
+  notificationsMax: number
+  timeoutMs: number
+  features: PromqlFeatures
+}>
+
+type Ports = Readonly<{ http: Http; clock: Clock }>
+
+const statusTimeoutMs = 30_000
+
+export async function backtestFiles(files: readonly string[], flags: BacktestFlags, io: CheckIo, ports: Ports): Promise<ExitCode> {
+  const { groups, problems } = loadRuleFiles(files, { readFile: io.readFile, glob: (file) => [file], ...ruleChecks(flags.features) })
+  if (problems.length > 0) throw invalid(problems)
+  if (flags.lastMs <= 0) throw new PromhiveError('BAD_REQUEST', '--last must be a positive duration')
+  const nowMs = ports.clock.nowMs()
+  const endMs = flags.end === '' ? nowMs : Math.min(nowMs, readNamedTime('end', flags.end))
+  const client = new ApiClient(flags.server, ports.http, io)
+  try {
+    const { server, notes } = await describeServer(client, flags.features)
+    const routing = await routingOf(flags, io, ports.http)
+    const options = { groups, startMs: endMs - Math.ceil(flags.lastMs), endMs, routing, evaluationsMax: backtestLimits.toolEvaluationsMax }
+    const found = await backtest(options, server, new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel()))
+    const result = { ...found, warnings: [...notes, ...found.warnings] }
+    if (flags.format === 'json') io.print(JSON.stringify(result))
+    else for (const line of report(result)) io.print(line)
+    return exitCodeOf(result, flags.notificationsMax, io)
+  } finally {
+    await client.close()
+  }
+}
+
+const invalid = (problems: readonly ConfigProblem[]): PromhiveError =>
+  new PromhiveError('CONFIG_INVALID', problems.map(printProblem).join('\n'))
+
+/** Requests the settings that affect rules. Gateways and tenants may not get them; then `notes` says that the defaults apply. */
+async function describeServer(client: ApiClient, features: PromqlFeatures): Promise<{ server: BacktestedServer; notes: string[] }> {
+  const source = sourceOf(client)
+  // Without queries nothing works, so this failure is reported as it is
+  await client.request('POST', '/api/v1/query', [['query', '1']], statusTimeoutMs)
+  const status = <T>(path: string): Promise<T | null> =>
+    client.request('GET', `/api/v1/${path}`, path === 'rules' ? [['exclude_alerts', 'true']] : [], statusTimeoutMs).then(
+      ({ data }) => data as T,
+      () => null,
+    )
+  const [printed, flags, rules] = await Promise.all([
+    status<{ yaml: string }>('status/config'),
+    status<Record<string, string>>('status/flags'),
+    status<{ groups: BacktestedServer['groups'] }>('rules'),
+  ])
+  const config = configOf(printed?.yaml ?? '')
+  const resendDelay = parseDuration(flags?.['rules.alert.resend-delay'] ?? '')
+  const server = {
+    config,
+    features,
+    externalUrl: (flags?.['web.external-url'] ?? '').replace(/\/$/, ''),
+    resendDelayMs: resendDelay.problem === null ? resendDelay.ms : defaultRuleFlags.resendDelayMs,
+    groups: rules?.groups ?? [],
+    isHive: (flags?.['cluster.nats'] ?? '') !== '',
+    source,
+  }
+  const assumed = `groups without an interval are evaluated every ${printDuration(config.global.evaluationIntervalMs)}, and alerts get no external labels`
+  return { server, notes: printed === null ? [`The server does not show its configuration, so ${assumed}`] : [] }
+}
+
+/** Reads only the settings that a backtest uses, because the others may be of any version of Prometheus. */
+function configOf(printed: string): BacktestedServer['config'] {
+  type Sections = Partial<Record<'global' | 'alerting', Record<string, unknown>>>
+  const { global = {}, alerting = {} } = (parse(printed) ?? {}) as Sections
+  const { evaluation_interval, rule_query_offset, external_labels } = global
+  const text = JSON.stringify({
+    global: { evaluation_interval, rule_query_offset },
+    alerting: { alert_relabel_configs: alerting['alert_relabel_configs'] },
+  })
+  const { config, problems } = parseConfig(text, 'the configuration of the server', {
+    readFile: () => new Uint8Array(),
+    glob: () => [],
+    env: () => undefined,
+  })
+  if (config === null) throw invalid(problems)
+  // These are not parsed again, because environment variables in them have been expanded already
+  const externalLabels = labelsFromObject((external_labels ?? {}) as Record<string, string>)
+  return { global: { ...config.global, externalLabels }, alerting: { ...config.alerting, externalLabels } }
+}
+
+function sourceOf(client: ApiClient): Source {
+  return async (query, { startMs, endMs, stepMs }, limit) => {
+    const times =
+      stepMs === 0 ? { time: secondsText(startMs) } : { start: secondsText(startMs), end: secondsText(endMs), step: `${stepMs}ms` }
+    const parameters = Object.entries({ query, ...times, limit: String(limit), partial_response: 'false' })
+    try {
+      return decodeSeries((await client.request('POST', stepMs === 0 ? '/api/v1/query' : '/api/v1/query_range', parameters)).data)
+    } catch (thrown) {
+      const [, why] = /^(?:execution|cost_limit): (.*)/s.exec(messageOf(thrown)) ?? []
+      throw why === undefined ? thrown : new PromhiveError('PROMQL_EXECUTION', why)
+    }
+  }
+}
+
+/** The routes from the file or the Alertmanager that a flag names, or else from the Alertmanager inside the server. */
+async function routingOf(
+  { server, alertmanagerFile, alertmanagerUrl }: BacktestFlags,
+  io: CheckIo,
+  http: Http,
+): Promise<BacktestOptions['routing']> {
+  if (alertmanagerFile !== '') {
+    const { config, problems } = loadAlertmanagerConfig(alertmanagerFile, { readFile: io.readFile, mode: 'fallback' })
+    if (config === null) throw invalid(problems)
+    return { config, origin: alertmanagerFile }
+  }
+  const isEmbedded = alertmanagerUrl === ''
+  // The credentials for the server are not sent to another address
+  const { base, options } = serverOf(isEmbedded ? server : { url: alertmanagerUrl, httpConfigFile: '' }, io)
+  const origin = isEmbedded ? 'the embedded Alertmanager' : `the Alertmanager at ${new URL(base).host}`
+  const client = http.client(options)
+  try {
+    const request = { timeoutMs: statusTimeoutMs, headers: isEmbedded ? server.headers : {} }
+    return { ...(await runningRoutes(`${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`, client, request)), origin }
+  } catch (thrown) {
+    if (isEmbedded) return 'give --alertmanager.config.file or --alertmanager.url'
+    throw new PromhiveError('UNAVAILABLE', `cannot read the routes of ${origin}: ${messageOf(thrown)}`, {}, thrown)
+  } finally {
+    await client.close()
+  }
+}
+
+const columns = (rows: readonly (readonly string[])[]): string[] =>
+  layOutColumns(rows.map((row) => row.map(showHidden).join('\t')).join('\n')).split('\n')
+
+const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`
+
+function report({ startMs, endMs, rules, notifications, warnings }: Backtest): string[] {
+  const failures = rules.flatMap(({ name, evaluations, failures: failed }) =>
+    failed === null
+      ? []
+      : [`${name}: ${failed.count} of ${evaluations} evaluations fail, first at ${timeText(failed.firstAtMs)}: ${failed.message}`],
+  )
+  return [
+    `From ${timeText(startMs)} to ${timeText(endMs)}`,
+    '',
+    ...columns([['RULE', 'FIRED', 'ALERTS', 'FIRING FOR', 'ONLY PENDING', 'LAST FIRED'], ...rules.map((rule) => ruleRow(rule, endMs))]),
+    ...(notifications === null ? [] : ['', ...receiverLines(notifications)]),
+    ...(failures.length + warnings.length === 0 ? [] : ['', ...[...failures, ...warnings].map((text) => `WARNING: ${showHidden(text)}`)]),
+  ]
+}
+
+function ruleRow({ name, alerts }: RuleBacktest, endMs: number): string[] {
+  const periods = alerts.flatMap((alert) => alert.periods)
+  const fired = periods.filter(({ firedAtMs }) => firedAtMs !== null)
+  const firingMs = fired.reduce((sum, { firedAtMs, endedAtMs }) => sum + (endedAtMs ?? endMs) - firedAtMs!, 0)
+  const lastMs = fired.reduce((last, { firedAtMs }) => Math.max(last, firedAtMs!), -Infinity)
+  const firingAlerts = alerts.filter((alert) => alert.periods.some(({ firedAtMs }) => firedAtMs !== null))
+  const counts = [fired.length, firingAlerts.length, printDuration(Math.round(firingMs / 1000) * 1000), periods.length - fired.length]
+  return [name, ...counts.map(String), fired.length === 0 ? 'never' : timeText(lastMs)]
+}
+
+function receiverLines({ origin, receivers }: NotificationBacktest): string[] {
+  if (receivers.length === 0) return ['No notifications.']
+  const rows = receivers.flatMap(({ name, integrations }) =>
+    integrations.length === 0
+      ? [[name, 'none', '0', '0']]
+      : integrations.map(({ integration, notifications, resolved }) => [name, integration, String(notifications), String(resolved)]),
+  )
+  return [`With the routes of ${origin}:`, ...columns([['RECEIVER', 'INTEGRATION', 'NOTIFICATIONS', 'OF THESE RESOLVED'], ...rows])]
+}
+
+function exitCodeOf({ notifications }: Backtest, notificationsMax: number, io: CheckIo): ExitCode {
+  if (notificationsMax === Infinity) return exitCodes.success
+  if (notifications === null) throw new PromhiveError('BAD_REQUEST', 'cannot check --max-notifications: the routes are unknown')
+  const count = notifications.receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
+  if (count <= notificationsMax) return exitCodes.success
+  io.printError(`${count} notifications are more than --max-notifications=${notificationsMax}`)
+  return exitCodes.lint
+}

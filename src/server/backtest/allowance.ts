@@ -1,0 +1,69 @@
+// The time and the memory that one backtest may use. It runs on the main thread of a server, so it also has to pause for other work.
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { backtestLimits } from '../../base/limits.ts'
+import { printDuration } from '../../model/duration.ts'
+import { nextTurn } from '../../ports/node/turn.ts'
+
+const sliceMs = 5
+/** Work that cannot pause, such as the templates of one evaluation, is given up after this time. */
+const blockingMsMax = 2_000
+
+/** A backtest is over one of its limits. Unlike the failure of an evaluation, this ends it. */
+export class BacktestRefusal extends PromhiveError {
+  constructor(why: string) {
+    super('QUERY_LIMIT', `cannot backtest ${why}`)
+  }
+}
+
+export class Allowance {
+  readonly monotonicMs: () => number
+  readonly #timeoutMs: number
+  readonly #signal: Cancellation
+  readonly #startedMs: number
+  #resumedMs: number
+  #periods = 0
+  #text = 0
+
+  constructor(timeoutMs: number, monotonicMs: () => number, signal: Cancellation) {
+    this.monotonicMs = monotonicMs
+    this.#timeoutMs = timeoutMs
+    this.#signal = signal
+    this.#startedMs = this.#resumedMs = monotonicMs()
+  }
+
+  /** To be awaited in every long loop. Throws if the time is up, or if nobody waits for the result any more. */
+  pace(): Promise<void> | undefined {
+    const nowMs = this.monotonicMs()
+    if (nowMs - this.#resumedMs < sliceMs) return undefined
+    if (this.#signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'the backtest was canceled')
+    if (nowMs - this.#startedMs > this.#timeoutMs)
+      throw new BacktestRefusal(`within ${printDuration(this.#timeoutMs)}: choose a shorter range, fewer rules or fewer series`)
+    return nextTurn().then(() => void (this.#resumedMs = this.monotonicMs()))
+  }
+
+  /** Like `pace`, for work that cannot wait for a promise. */
+  checkBlocking(): void {
+    if (this.monotonicMs() - this.#resumedMs > blockingMsMax) throw new BacktestRefusal('these templates: they take too long')
+  }
+
+  /** To be called after waiting for something else, so that the wait does not count as blocking. */
+  resumed(): void {
+    this.#resumedMs = Math.max(this.#resumedMs, this.monotonicMs() - sliceMs)
+  }
+
+  /** Counts a time in which an alert was active. */
+  keepPeriod(): void {
+    if (++this.#periods > backtestLimits.periodsMax)
+      throw new BacktestRefusal(`alerts that become active more than ${backtestLimits.periodsMax} times: choose a shorter range`)
+  }
+
+  /** Counts labels or annotations that stay in memory. */
+  keepText(pairs: readonly string[]): void {
+    for (const text of pairs) this.#text += text.length
+    if (this.#text > backtestLimits.textMax)
+      throw new BacktestRefusal(
+        `alerts with more than ${backtestLimits.textMax >> 20} MiB of labels and annotations: choose a shorter range`,
+      )
+  }
+}

@@ -1,0 +1,159 @@
+// A backtest: what alerting rules would have done if they had been added at some time in the past. It only reads.
+//
+//   range queries ─▶ alerting rules (rule-replay.ts) ─▶ alerts as sent ─┬▶ Alertmanager in virtual time (notification-replay.ts)
+//   stored ALERTS of other rules (other-alerts.ts) ─────────────────────┘
+import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { printDuration } from '../../model/duration.ts'
+import { labelValue, type Labels } from '../../model/labels.ts'
+import type { Scope } from '../../model/scope.ts'
+import { relabelAlerts } from '../../notifier/alert-relabel.ts'
+import type { Relabel } from '../../notifier/options.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import { printExpr } from '../../promql/print.ts'
+import { compileRelabel } from '../../relabel/relabel.ts'
+import { readExpression, selectorsOf } from '../../rules/expression.ts'
+import type { RuleGroup } from '../../rules/options.ts'
+import { alertMatchers } from '../../rules/restore.ts'
+import { groupPhaseMs, sharedFile, slotBefore } from '../../rules/slots.ts'
+import type { PrometheusConfig } from '../../config/prometheus-config.ts'
+import { BacktestRefusal, type Allowance } from './allowance.ts'
+import { replayNotifications, type Routing } from './notification-replay.ts'
+import { otherAlerts } from './other-alerts.ts'
+import { RuleReplay, type Posting, type ScheduledRule } from './rule-replay.ts'
+import { evaluationFailure, type Source } from './source.ts'
+
+/** The server on which the rules would have run. */
+export type BacktestedServer = Readonly<{
+  config: Pick<PrometheusConfig, 'global' | 'alerting'>
+  features: PromqlFeatures
+  externalUrl: string
+  resendDelayMs: number
+  /** The groups that it runs. A backtested group with the name of one of them gets the same evaluation times. */
+  groups: readonly Readonly<{ name: string; file: string }>[]
+  isHive: boolean
+  source: Source
+}>
+
+export type BacktestOptions = Readonly<{
+  groups: readonly RuleGroup[]
+  startMs: number
+  endMs: number
+  /** The Alertmanager, with only its own relabelling; or a text that says why it is unknown. */
+  routing: (Omit<Routing, 'relabel'> & Readonly<{ relabel?: Relabel | null }>) | string
+  /** Only alerts within it are routed, because routes for other labels may be those of other tenants. */
+  scope?: Scope | undefined
+  evaluationsMax: number
+}>
+
+/** Rejects with PromhiveError if a limit is exceeded, or if samples cannot be read. */
+export async function backtest(options: BacktestOptions, server: BacktestedServer, allowance: Allowance): Promise<Backtest> {
+  const { startMs, endMs, routing } = options
+  const scheduled = options.groups.flatMap((group) => schedule(group, options, server))
+  if (scheduled.length === 0) throw new PromhiveError('BAD_REQUEST', 'cannot backtest: there is no alerting rule')
+  const evaluations = scheduled.reduce((sum, { slots }) => sum + Math.floor((slots.endMs - slots.startMs) / slots.stepMs) + 1, 0)
+  if (evaluations > options.evaluationsMax) {
+    const what = `${evaluations} evaluations in ${printDuration(endMs - startMs)}`
+    throw new BacktestRefusal(`${what}: the limit is ${options.evaluationsMax}. Choose a shorter range or fewer rules`)
+  }
+  const { externalUrl, resendDelayMs, source } = server
+  const settings = { externalLabels: server.config.global.externalLabels, externalUrl, resendDelayMs }
+  const warnings: string[] = []
+  const rules: RuleBacktest[] = []
+  const replays: RuleReplay[] = []
+  for (const rule of scheduled) {
+    const replay = new RuleReplay(rule, settings, source, allowance)
+    const result = await replay.run()
+    replays.push(replay)
+    rules.push(result)
+    if (replay.templateProblem !== '') warnings.push(`${result.name}: ${replay.templateProblem}`)
+    if (result.alerts.length === 0) for (const text of await emptySelectors(rule, options, source)) warnings.push(`${result.name}: ${text}`)
+    await allowance.pace()
+  }
+  if (typeof routing === 'string')
+    return { startMs, endMs, rules, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
+  const whole = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
+  return { startMs, endMs, rules, notifications: await notificationsOf(replays, whole, options, server, allowance, warnings), warnings }
+}
+
+/** The alerting rules of a group, with their evaluation times. */
+export function schedule(group: RuleGroup, range: Readonly<{ startMs: number; endMs: number }>, server: BacktestedServer): ScheduledRule[] {
+  const { global } = server.config
+  const stepMs = group.intervalMs ?? global.evaluationIntervalMs
+  const namesakes = server.groups.filter(({ name }) => name === group.name)
+  const running = namesakes.find(({ file }) => sharedFile(file) === sharedFile(group.file)) ?? namesakes[0]
+  const phaseMs = running === undefined ? 0 : groupPhaseMs(server.isHive ? sharedFile(running.file) : running.file, group.name, stepMs)
+  const slots = { startMs: slotBefore(range.startMs - 1, stepMs, phaseMs) + stepMs, endMs: range.endMs, stepMs }
+  const queryOffsetMs = group.queryOffsetMs ?? global.ruleQueryOffsetMs
+  return group.rules.flatMap((options) =>
+    options.kind === 'alert' ? [{ group, options, expression: readExpression(options.expr, server.features), slots, queryOffsetMs }] : [],
+  )
+}
+
+const lookbackMs = 5 * 60_000
+const selectorsMax = 10
+
+/** Warnings about selectors without samples, because a rule with a misspelt name would otherwise look merely quiet. */
+async function emptySelectors(
+  { expression }: ScheduledRule,
+  { groups, startMs, endMs }: BacktestOptions,
+  source: Source,
+): Promise<string[]> {
+  const names = new Map(
+    selectorsOf(expression.expr).map((one) => [printExpr({ ...one, offset: null, at: null, anchored: false, smoothed: false }), one.name]),
+  )
+  const stepMs = Math.max(lookbackMs, Math.ceil((endMs - startMs) / 10_000))
+  const grid = { startMs: endMs - Math.floor((endMs - startMs) / stepMs) * stepMs, endMs, stepMs }
+  const warnings: string[] = []
+  for (const [selector, name] of [...names].slice(0, selectorsMax)) {
+    // A selector with too many series for a query is not empty
+    const found = await source(`group(${selector})`, grid, 1).catch(() => null)
+    if (found?.length !== 0) continue
+    const isRecorded = groups.some(({ rules }) => rules.some((rule) => rule.kind === 'record' && rule.name === name))
+    warnings.push(`${selector} has no samples in this time${isRecorded ? '. A backtest does not evaluate recording rules' : ''}`)
+  }
+  return warnings
+}
+
+/** What the notifier does to the labels of an alert. @param own the relabelling for one Alertmanager. */
+function relabelling({ alerting }: BacktestedServer['config'], own: Relabel | null): Relabel {
+  const compiled = compileRelabel(alerting.alertRelabelConfigs)
+  return (labels) => {
+    const alert = { labels, annotations: [], startsAtMs: 0, endsAtMs: 0, generatorUrl: '' }
+    const [sent] = relabelAlerts([alert], alerting.externalLabels, (all) => compiled.apply(all))
+    return sent === undefined ? null : own === null ? sent.labels : own(sent.labels)
+  }
+}
+
+async function notificationsOf(
+  replays: readonly RuleReplay[],
+  routing: Routing,
+  { startMs, endMs, scope }: BacktestOptions,
+  server: BacktestedServer,
+  allowance: Allowance,
+  warnings: string[],
+): Promise<NotificationBacktest> {
+  const sentAs = new Map<Labels, Labels | null>()
+  const postings: Posting[] = []
+  for (const posting of replays.flatMap((replay) => replay.postings)) {
+    if (!sentAs.has(posting.labels)) sentAs.set(posting.labels, routing.relabel(posting.labels))
+    const labels = sentAs.get(posting.labels)!
+    if (labels !== null && (scope?.includes(labels) ?? true)) postings.push({ ...posting, labels })
+    await allowance.pace()
+  }
+  const sent = [...sentAs.values()].filter((labels) => labels !== null)
+  const own = sent.filter((labels) => scope?.includes(labels) ?? true)
+  if (sent.length < sentAs.size) warnings.push(`alert_relabel_configs drops ${sentAs.size - sent.length} of the alerts`)
+  if (own.length < sent.length)
+    warnings.push(`Notifications are not shown for ${sent.length - own.length} of the alerts, which lack the labels ${scope!.text}`)
+  if (own.length === 0) return { origin: routing.origin, receivers: [], first: [] }
+
+  const replaced = replays.map(({ alerting }) => alertMatchers('', alerting))
+  const isReplaced = (labels: Labels): boolean => replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
+  const { resendDelayMs, source } = server
+  const query = { startMs, endMs, own, isReplaced, routing, intervalMs: server.config.global.evaluationIntervalMs, resendDelayMs }
+  const others = await otherAlerts(query, source, allowance).catch(evaluationFailure)
+  const isKnown = Array.isArray(others)
+  if (!isKnown) warnings.push(`Inhibition by and grouping with the alerts of other rules are left out: ${others ?? 'there are too many'}`)
+  return replayNotifications({ startMs, endMs, routing, postings: isKnown ? postings.concat(others) : postings, own }, allowance)
+}

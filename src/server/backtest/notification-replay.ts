@@ -1,0 +1,160 @@
+// Posts the alerts of a backtest to a real Alertmanager in virtual time. Its receivers only count, and nothing is opened or sent.
+import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
+import type { BacktestNotification, NotificationBacktest } from '../../../protocols/http/backtest.ts'
+import { NotificationStore } from '../../alerting/notification-log.ts'
+import type { Notification, Receiver } from '../../alerting/notification.ts'
+import { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
+import { integrationsOf, type ReceiverOutline } from '../../alerting/routing/outline.ts'
+import { lonePeer } from '../../alerting/shared-state.ts'
+import { SilenceStore } from '../../alerting/silences.ts'
+import { silentLogger as logger } from '../../base/logger.ts'
+import { MetricsRegistry } from '../../base/metrics.ts'
+import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { labelsKey, labelsToObject, type Labels } from '../../model/labels.ts'
+import { momentOf } from '../../model/moment.ts'
+import type { Relabel } from '../../notifier/options.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { afterPromises } from '../../ports/node/turn.ts'
+import { simulatedClock } from '../../ports/simulated/clock.ts'
+import { simulatedRandom } from '../../ports/simulated/random.ts'
+import { Alertmanager } from '../alertmanager/alertmanager.ts'
+import type { Allowance } from './allowance.ts'
+import type { Posting } from './rule-replay.ts'
+
+/** How alerts get from rules to receivers. */
+export type Routing = Readonly<{
+  config: AlertmanagerConfig
+  /** Replace those of the configuration. */
+  receivers?: readonly ReceiverOutline[]
+  /** Where the configuration is from, for users. */
+  origin: string
+  /** Adds the external labels to an alert, and applies alert_relabel_configs. */
+  relabel: Relabel
+  /** --data.retention of the Alertmanager, which limits `repeat_interval`. Default: that of the flag. */
+  retentionMs?: number
+}>
+
+export type NotificationReplay = Readonly<{
+  startMs: number
+  endMs: number
+  routing: Routing
+  /** Of all alerts, with their labels as sent. */
+  postings: readonly Posting[]
+  /** The alerts of the backtest. Notifications without any of them do not count. */
+  own: readonly Labels[]
+}>
+
+const listedMax = 1_000
+const defaultRetentionMs = 120 * 3_600_000
+const maintenanceMs = 3_600_000
+
+export async function replayNotifications(replay: NotificationReplay, allowance: Allowance): Promise<NotificationBacktest> {
+  const { startMs, endMs, routing, own } = replay
+  const clock = simulatedClock(startMs, async () => {
+    await afterPromises()
+    await allowance.pace()
+  })
+  const ownKeys = new Set(own.map(labelsKey))
+  const first: BacktestNotification[] = []
+  const receivers = new Map((routing.receivers ?? routing.config.receivers).map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)]))
+  const alertmanager = openAlertmanager(routing, receivers, clock)
+  const due = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
+  for (let from = 0, to = 0; from < due.length; from = to) {
+    const { atMs, rule } = due[from]!
+    while (due[to]?.atMs === atMs && due[to]!.rule === rule) to++
+    // A flush that is due at this time comes first, because a real evaluation takes a moment
+    if (atMs > clock.nowMs()) await clock.advance(atMs - clock.nowMs())
+    alertmanager.post(
+      due.slice(from, to).map(({ labels, startsAtMs, endsAtMs }) => {
+        return { labels, annotations: [], startsAt: momentOf(startsAtMs), endsAt: momentOf(endsAtMs), generatorUrl: '' }
+      }),
+    )
+  }
+  await clock.advance(endMs - clock.nowMs())
+  const reached = new Set(own.flatMap((labels) => alertmanager.tree.match(labels).map(({ receiver }) => receiver)))
+  return {
+    origin: routing.origin,
+    receivers: [...reached].sort().map((name) => ({ name, integrations: receivers.get(name)!.map(({ counts }) => counts) })),
+    first,
+  }
+}
+
+type CountingReceiver = Receiver & Readonly<{ counts: { readonly integration: string; notifications: number; resolved: number } }>
+
+/** Stand-ins for the integrations of a receiver. */
+function countingReceivers(
+  options: ReceiverOutline,
+  clock: Clock,
+  ownKeys: ReadonlySet<string>,
+  first: BacktestNotification[],
+): CountingReceiver[] {
+  return integrationsOf(options).flatMap(([integration, entries]) => entries.map(
+      ({ send_resolved }, index): CountingReceiver => {
+        const counts = { integration: `${integration}[${index}]`, notifications: 0, resolved: 0 }
+        const count = ({ alerts, nowMs: atMs, receiver, reason, groupLabels }: Notification): void => {
+          const firing = alerts.filter(({ status }) => status === 'firing').length
+          counts.notifications++
+          if (firing === 0) counts.resolved++
+          if (first.length >= listedMax) return
+          const resolved = alerts.length - firing
+          first.push({
+            atMs,
+            receiver,
+            integration: counts.integration,
+            reason,
+            groupLabels: labelsToObject(groupLabels),
+            firing,
+            resolved,
+          })
+        }
+        return {
+          integration,
+          index,
+          sendResolved: send_resolved,
+          counts,
+          async send(notification) {
+            if (notification.alerts.some(({ labels }) => ownKeys.has(labelsKey(labels)))) count(notification)
+            // A real notification ends after its flush, which decides at which later flush `repeat_interval` is over
+            await clock.sleep(1)
+            return { kind: 'sent' }
+          },
+          close: () => Promise.resolve(),
+        }
+      },
+    ),
+  )
+}
+
+/** An Alertmanager without files, peers and silences. Its timers are virtual, so it needs no closing. */
+function openAlertmanager(routing: Routing, receivers: ReadonlyMap<string, readonly Receiver[]>, clock: Clock): Alertmanager {
+  const metrics = new MetricsRegistry()
+  const random = simulatedRandom(1)
+  const state = { clock, logger, metrics, file: null, retentionMs: routing.retentionMs ?? defaultRetentionMs, maintenanceMs }
+  const alertmanager = new Alertmanager(
+    {
+      matcherMode: 'fallback',
+      externalUrl: '',
+      peerTimeoutMs: 0,
+      startDelayMs: 0,
+      sweepIntervalMs: maintenanceMs,
+      alertsPerNameMax: 0,
+      groupKeysInMetrics: false,
+      alertNamesInMetrics: false,
+    },
+    {
+      clock,
+      random,
+      logger,
+      metrics,
+      notificationMetrics: new NotificationMetrics(metrics, false),
+      runtime: new ActorRuntime({ clock, random, logger, metrics }),
+      silences: new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: () => true }),
+      log: new NotificationStore(state),
+      peer: lonePeer,
+      events: null,
+      openReceivers: () => ({ receivers, routeLabels: () => [] }),
+    },
+  )
+  alertmanager.apply(routing.config)
+  return alertmanager
+}

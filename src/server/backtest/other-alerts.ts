@@ -1,0 +1,124 @@
+// The alerts of other rules also decide about the notifications of a backtest: they share groups with its alerts, or inhibit them.
+// What they sent is reconstructed from the stored series ALERTS.
+import { matchesAll } from '../../alerting/matching/matchers.ts'
+import { Route } from '../../alerting/routing/route.ts'
+import { backtestLimits } from '../../base/limits.ts'
+import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../../model/labels.ts'
+import { resolvedRetentionMs } from '../../rules/alerting-rule.ts'
+import type { Allowance } from './allowance.ts'
+import type { Routing } from './notification-replay.ts'
+import type { Posting } from './rule-replay.ts'
+import { instantAt, type Source } from './source.ts'
+
+export type OtherAlertsQuery = Readonly<{
+  startMs: number
+  endMs: number
+  /** The labels of the backtest's own alerts, as the Alertmanager gets them. */
+  own: readonly Labels[]
+  /** Whether a stored alert is from a rule that the backtest replaces. */
+  isReplaced: (labels: Labels) => boolean
+  routing: Routing
+  /** The evaluation interval of an alert with a single sample. */
+  intervalMs: number
+  resendDelayMs: number
+}>
+
+/** `sent`: the labels that the Alertmanager gets. */
+type StoredAlert = Readonly<{ series: Labels; sent: Labels; samples: number }>
+
+const storedAlertsMax = 20_000
+const samplesPerQuery = 50_000
+const seriesLabels: ReadonlySet<string> = new Set(['__name__', 'alertstate'])
+
+/** Returns the postings of the stored alerts that matter, with their labels as sent; null if there are too many. */
+export async function otherAlerts(query: OtherAlertsQuery, source: Source, allowance: Allowance): Promise<Posting[] | null> {
+  const { startMs, endMs, isReplaced, routing } = query
+  const counts = await source(`count_over_time(ALERTS{alertstate="firing"}[${endMs - startMs}ms])`, instantAt(endMs), storedAlertsMax + 1)
+  if (counts.length > storedAlertsMax) return null
+  const stored = counts.flatMap(({ labels: series, values }): StoredAlert[] => {
+    const labels = withoutLabels(series, seriesLabels)
+    const sent = isReplaced(labels) ? null : routing.relabel(labels)
+    return sent === null ? [] : [{ series: withLabel(series, '__name__', 'ALERTS'), sent, samples: values[0]! }]
+  })
+  const relevant = await relevantAmong(stored, query, allowance)
+  if (relevant.reduce((sum, { samples }) => sum + samples, 0) > backtestLimits.otherSamplesMax) return null
+  const postings: Posting[] = []
+  for (const alert of relevant) {
+    for (const posting of postingsOf(alert.sent, await sampleTimes(alert, query, source, allowance), query)) postings.push(posting)
+    if (postings.length > backtestLimits.otherSamplesMax / 4) return null
+  }
+  return postings
+}
+
+/** The alerts in the groups of the backtest's alerts, and those that may inhibit any alert in these groups. */
+async function relevantAmong(
+  stored: readonly StoredAlert[],
+  { own, routing }: OtherAlertsQuery,
+  allowance: Allowance,
+): Promise<StoredAlert[]> {
+  const { route, inhibitRules } = routing.config
+  const tree = new Route(route)
+  const groupsOf = (labels: Labels): string[] => tree.match(labels).map((one) => `${one.id}\xff${labelsKey(one.groupLabels(labels))}`)
+  const inhibitionsOf = (labels: Labels, side: 'sourceMatchers' | 'targetMatchers'): string[] =>
+    inhibitRules.flatMap((rule, i) =>
+      matchesAll(rule[side], labels) ? [[i, ...rule.equal.map((name) => labelValue(labels, name))].join('\xff')] : [],
+    )
+  const groups = new Set<string>()
+  const targets = new Set<string>()
+  const found = new Set<StoredAlert>()
+  for (const labels of own) {
+    for (const key of groupsOf(labels)) groups.add(key)
+    for (const key of inhibitionsOf(labels, 'targetMatchers')) targets.add(key)
+    await allowance.pace()
+  }
+  for (const alert of stored) {
+    await allowance.pace()
+    if (!groupsOf(alert.sent).some((key) => groups.has(key))) continue
+    found.add(alert)
+    for (const key of inhibitionsOf(alert.sent, 'targetMatchers')) targets.add(key)
+  }
+  for (const alert of stored) {
+    await allowance.pace()
+    if (inhibitionsOf(alert.sent, 'sourceMatchers').some((key) => targets.has(key))) found.add(alert)
+  }
+  return [...found]
+}
+
+/** The times of the evaluations at which an alert was firing. */
+async function sampleTimes(
+  alert: StoredAlert,
+  { startMs, endMs }: OtherAlertsQuery,
+  source: Source,
+  allowance: Allowance,
+): Promise<number[]> {
+  const key = labelsKey(alert.series)
+  const widthMs = Math.ceil((endMs - startMs) / Math.ceil(alert.samples / samplesPerQuery))
+  const times: number[] = []
+  for (let fromMs = startMs; fromMs < endMs; fromMs += widthMs) {
+    const toMs = Math.min(endMs, fromMs + widthMs)
+    const found = await source(`${printLabels(alert.series)}[${toMs - fromMs}ms]`, instantAt(toMs), storedAlertsMax)
+    // The selector also finds series with more labels, and Prometheus 2 includes a sample at the start of the range
+    for (const ms of Array.from(found.find(({ labels }) => labelsKey(labels) === key)?.timesMs ?? [])) if (ms > fromMs) times.push(ms)
+    await allowance.pace()
+  }
+  return times
+}
+
+/** An alert is sent when it begins to fire, at the first evaluation without it, and from then on repeatedly as resolved. */
+function* postingsOf(labels: Labels, times: readonly number[], query: OtherAlertsQuery): Generator<Posting> {
+  const rule = labelValue(labels, 'alertname')
+  const gaps = times.slice(1).map((ms, i) => ms - times[i]!)
+  const usualGapMs = Float64Array.from(gaps).sort()[gaps.length >> 1]
+  // Few samples may all be from separate incidents, so their gaps say nothing about the interval
+  const intervalMs = usualGapMs !== undefined && (usualGapMs < query.intervalMs || gaps.length > 2) ? usualGapMs : query.intervalMs
+  const resendMs = (Math.floor(query.resendDelayMs / intervalMs) + 1) * intervalMs
+  for (let first = 0, last = 0; last < times.length; last++) {
+    const nextMs = times[last + 1] ?? Infinity
+    if (nextMs - times[last]! <= 1.5 * intervalMs) continue
+    const [startsAtMs, endsAtMs] = [times[first]!, times[last]! + intervalMs]
+    yield { rule, atMs: startsAtMs, labels, startsAtMs, endsAtMs: endsAtMs + resendMs }
+    for (let atMs = endsAtMs; atMs < nextMs && atMs <= endsAtMs + resolvedRetentionMs; atMs += resendMs)
+      yield { rule, atMs, labels, startsAtMs, endsAtMs }
+    first = last + 1
+  }
+}

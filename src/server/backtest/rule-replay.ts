@@ -1,0 +1,214 @@
+// Runs one alerting rule over past evaluation times, with the class that a server uses, and records what its alerts do.
+import { outgoing } from '../../../actors/rule-group/outgoing-alert.ts'
+import type { AlertPeriod, RuleBacktest } from '../../../protocols/http/backtest.ts'
+import { backtestLimits } from '../../base/limits.ts'
+import { pathOf } from '../../base/url-path.ts'
+import { labelsKey, labelsToObject, type Labels } from '../../model/labels.ts'
+import { formatSampleValue } from '../../model/number-text.ts'
+import { AlertingRule, type Alert, type AlertEvaluation } from '../../rules/alerting-rule.ts'
+import type { Expression } from '../../rules/expression.ts'
+import type { AlertingRuleOptions, RuleGroup } from '../../rules/options.ts'
+import type { QueryVector } from '../../rules/querying.ts'
+import { labelsMap } from '../../template/alert-template.ts'
+import { defaultExpandLimits, type ExpandLimits } from '../../template/expand.ts'
+import { BacktestRefusal, type Allowance } from './allowance.ts'
+import { slotResults, vectorsOf, type SlotResult } from './slot-results.ts'
+import { evaluationFailure, instantAt, type Grid, type Source } from './source.ts'
+
+/** The settings of the server on which the rules would have run. */
+export type ReplaySettings = Readonly<{ externalLabels: Labels; externalUrl: string; resendDelayMs: number }>
+
+export type ScheduledRule = Readonly<{
+  group: RuleGroup
+  options: AlertingRuleOptions
+  expression: Expression
+  /** The evaluation times. Queries are `queryOffsetMs` earlier. */
+  slots: Grid
+  queryOffsetMs: number
+}>
+
+/** An alert as it was sent to the Alertmanager at `atMs`. The alerts of one `rule` and time are sent in one request. */
+export type Posting = {
+  readonly rule: unknown
+  readonly atMs: number
+  readonly labels: Labels
+  readonly startsAtMs: number
+  endsAtMs: number
+}
+
+type Period = { -readonly [K in keyof AlertPeriod]: AlertPeriod[K] }
+
+/** Lower than for rule files, because everybody who may read can backtest. */
+const templateLimits: ExpandLimits = {
+  ...defaultExpandLimits,
+  outputMax: 16 << 10,
+  resultMax: 16 << 10,
+  stepsMax: 100_000,
+  questionsMax: 10,
+  timeoutMs: 10_000,
+}
+const describedMax = 1_000
+
+export class RuleReplay {
+  /** Sorted by time. */
+  readonly postings: Posting[] = []
+  /** Without annotations: they do not affect state or routing, and expanding them at every evaluation would take most of the time. */
+  readonly alerting: AlertingRule
+  /** The first error of a template; '' if there was none. */
+  templateProblem = ''
+  readonly #rule: ScheduledRule
+  readonly #settings: ReplaySettings
+  readonly #source: Source
+  readonly #allowance: Allowance
+  readonly #evaluation: Omit<AlertEvaluation, 'timeMs'>
+  readonly #alerts = new Map<string, Readonly<{ labels: Labels; periods: Period[] }>>()
+  /** The current period of each active alert, and its last posting. */
+  readonly #active = new Map<Alert, Period>()
+  readonly #lastPosting = new Map<Labels, Posting>()
+  #evaluations = 0
+  #described = 0
+  #failures: RuleBacktest['failures'] = null
+
+  constructor(rule: ScheduledRule, settings: ReplaySettings, source: Source, allowance: Allowance) {
+    this.#rule = rule
+    this.#settings = settings
+    this.#source = source
+    this.#allowance = allowance
+    // A rule that is not restored makes no samples of ALERTS, which nobody would read here
+    this.alerting = new AlertingRule({ ...rule.options, annotations: [] }, rule.group.labels, false)
+    this.#evaluation = {
+      queryOffsetMs: rule.queryOffsetMs,
+      isSureWhereSeen: false,
+      limit: rule.group.limit,
+      externalLabels: labelsMap(settings.externalLabels),
+      externalUrl: settings.externalUrl,
+      pathPrefix: pathOf(settings.externalUrl),
+      query: (expr, timeMs) => this.#templateQuery(expr, timeMs),
+      signal: new AbortController().signal,
+      monotonicMs: allowance.monotonicMs,
+      templateLimits,
+      expanded: (failure) => {
+        this.templateProblem ||= failure ?? ''
+        allowance.checkBlocking()
+      },
+    }
+  }
+
+  async run(): Promise<RuleBacktest> {
+    const { group, options, expression, slots, queryOffsetMs } = this.#rule
+    const queries = { ...slots, startMs: slots.startMs - queryOffsetMs, endMs: slots.endMs - queryOffsetMs }
+    for await (const results of slotResults(expression, queries, this.#source)) {
+      this.#allowance.resumed()
+      await this.#allowance.pace()
+      for (const result of results) {
+        const slotMs = slots.startMs + this.#evaluations++ * slots.stepMs
+        if (typeof result !== 'string' && result.labels.length + this.alerting.active.size === 0) continue
+        await this.#evaluate(result, slotMs)
+        await this.#allowance.pace()
+      }
+    }
+    return {
+      group: group.name,
+      name: options.name,
+      intervalMs: slots.stepMs,
+      evaluations: this.#evaluations,
+      failures: this.#failures,
+      alerts: Array.from(this.#alerts.values(), ({ labels, periods }) => ({ labels: labelsToObject(labels), periods })),
+    }
+  }
+
+  async #evaluate(result: SlotResult, slotMs: number): Promise<void> {
+    if (typeof result === 'string') return this.#fail(result, slotMs)
+    try {
+      await this.alerting.evaluate(result, { ...this.#evaluation, timeMs: slotMs })
+    } catch (thrown) {
+      return this.#fail(evaluationFailure(thrown), slotMs)
+    }
+    const fired = this.#followPeriods(slotMs)
+    if (fired.length > 0 && this.#described < describedMax) await this.#describe(fired, result, slotMs)
+    for (const alert of this.alerting.takeUnsent(slotMs, this.#settings.resendDelayMs, this.#rule.slots.stepMs)) this.#post(alert, slotMs)
+  }
+
+  #fail(message: string, slotMs: number): void {
+    const before = this.#failures ?? { count: 0, firstAtMs: slotMs, message }
+    this.#failures = { ...before, count: before.count + 1 }
+    if (this.#failures.count > backtestLimits.failuresMax)
+      throw new BacktestRefusal(`${this.#rule.options.name}, which fails more than ${backtestLimits.failuresMax} times: ${before.message}`)
+  }
+
+  /** Begins and ends periods after an evaluation. Returns the alerts that have begun to fire. */
+  #followPeriods(slotMs: number): Alert[] {
+    const fired: Alert[] = []
+    let continued = 0
+    for (const [key, alert] of this.alerting.active) {
+      if (alert.state === 'inactive') continue
+      continued++
+      const period = this.#active.get(alert) ?? this.#begin(key, alert)
+      if (period.firedAtMs === null && alert.state === 'firing') fired.push(alert)
+      period.firedAtMs = alert.firedAtMs
+    }
+    if (continued === this.#active.size) return fired
+    for (const [alert, period] of this.#active) {
+      if (alert.state !== 'inactive' && this.alerting.active.get(labelsKey(alert.labels)) === alert) continue
+      period.endedAtMs = slotMs
+      this.#active.delete(alert)
+      this.#lastPosting.delete(alert.labels)
+    }
+    return fired
+  }
+
+  #begin(key: string, alert: Alert): Period {
+    const { labels, activeAtMs } = alert
+    const period = { activeAtMs, firedAtMs: null, endedAtMs: null }
+    this.#allowance.keepPeriod()
+    if (!this.#alerts.has(key)) {
+      this.#allowance.keepText(labels)
+      this.#alerts.set(key, { labels, periods: [] })
+    }
+    this.#alerts.get(key)!.periods.push(period)
+    this.#active.set(alert, period)
+    return period
+  }
+
+  /** Expands the annotations of alerts that have begun to fire, by evaluating the whole rule for the series with their values. */
+  async #describe(fired: readonly Alert[], { labels, values }: QueryVector, slotMs: number): Promise<void> {
+    const wanted = new Set(fired.map(({ value }) => value))
+    const vector = {
+      labels: labels.filter((_, i) => wanted.has(values[i]!)),
+      values: values.filter((value) => wanted.has(value)),
+      warnings: [],
+    }
+    const whole = new AlertingRule(this.#rule.options, this.#rule.group.labels, false)
+    await whole.evaluate(vector, { ...this.#evaluation, timeMs: slotMs })
+    for (const alert of fired.slice(0, describedMax - this.#described)) {
+      const annotations = whole.active.get(labelsKey(alert.labels))?.annotations ?? []
+      this.#allowance.keepText(annotations)
+      this.#described++
+      Object.assign(this.#active.get(alert)!, { value: formatSampleValue(alert.value), annotations: labelsToObject(annotations) })
+    }
+  }
+
+  /** Records an alert that is sent. Sending a firing alert again only extends its validity, so the earlier posting is extended instead. */
+  #post(alert: Alert, atMs: number): void {
+    const { startsAtMs, endsAtMs } = outgoing(alert, '', '')
+    const last = alert.state === 'firing' ? this.#lastPosting.get(alert.labels) : undefined
+    if (last !== undefined && last.endsAtMs > atMs) {
+      last.endsAtMs = endsAtMs
+      return
+    }
+    const posting = { rule: this.#rule, atMs, labels: this.#alerts.get(labelsKey(alert.labels))!.labels, startsAtMs, endsAtMs }
+    this.postings.push(posting)
+    if (alert.state === 'firing') this.#lastPosting.set(alert.labels, posting)
+  }
+
+  async #templateQuery(expr: string, timeMs: number): Promise<QueryVector> {
+    try {
+      await this.#allowance.pace()
+      const found = await this.#source(expr, instantAt(timeMs), backtestLimits.seriesMax + 1)
+      if (found.length > backtestLimits.seriesMax) throw new BacktestRefusal(`a query of more than ${backtestLimits.seriesMax} series`)
+      return vectorsOf(found, timeMs, 0, 1)[0]!
+    } finally {
+      this.#allowance.resumed()
+    }
+  }
+}

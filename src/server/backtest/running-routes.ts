@@ -1,0 +1,30 @@
+// Reads the routes of a running Alertmanager. Only they are parsed, so the rest of its configuration may be of any version.
+import { routingOutline } from '../../alerting/routing/outline.ts'
+import { decodeJsonText } from '../../base/text-file.ts'
+import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import type { HttpClient, HttpRequest } from '../../ports/http.ts'
+import type { Routing } from './notification-replay.ts'
+
+const statusBytesMax = 16 << 20
+
+/** Rejects if the routes cannot be read. @param url that of /api/v2/status or of /api/promhive/routes. */
+export async function runningRoutes(
+  url: string,
+  client: HttpClient,
+  options: Pick<HttpRequest, 'timeoutMs' | 'headers' | 'signal'>,
+): Promise<Pick<Routing, 'config' | 'receivers'>> {
+  const { status, body } = await client.request({ ...options, method: 'GET', url, bodyBytesMax: statusBytesMax })
+  if (status !== 200) throw new Error(`it responds with status ${status}`)
+  const { receivers, ...sections } = outlineOf(decodeJsonText(body))
+  const { config, problems } = parseAlertmanagerConfig(JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) }), '')
+  if (config === null) throw new Error(`${problems[0]!.path}: ${problems[0]!.message}`)
+  return { config, receivers }
+}
+
+function outlineOf(body: string): ReturnType<typeof routingOutline> {
+  try {
+    return routingOutline((JSON.parse(body) as { config?: { original: string } }).config?.original ?? body)
+  } catch (thrown) {
+    throw new Error('its response has no configuration', { cause: thrown })
+  }
+}

@@ -1,0 +1,137 @@
+// Backtests for the HTTP API. Their queries are those of a client, so they share its limits, its memory and its place in the query log.
+import type { AlertmanagerConnection } from '../../../actors/notifier/notifier.ts'
+import type { QueryService } from '../../../actors/query/query-service.ts'
+import type { Backtest } from '../../../protocols/http/backtest.ts'
+import type { BacktestBackend, BacktestRequest } from '../../api/prometheus/backtest-routes.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { backtestLimits } from '../../base/limits.ts'
+import { releasePages } from '../../base/shared-pages.ts'
+import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { parseRuleFile } from '../../config/rule-files.ts'
+import { labelsFrom } from '../../model/labels.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { parseMetricSelector } from '../../promql/parse/parse.ts'
+import type { RuleGroup } from '../../rules/options.ts'
+import { printProblem } from '../../schema/problem.ts'
+import type { Loaded } from '../prometheus/configuration.ts'
+import { ruleChecks } from '../prometheus/rule-checks.ts'
+import type { Settings } from '../prometheus/settings.ts'
+import { Allowance } from './allowance.ts'
+import { backtest, schedule, type BacktestedServer, type BacktestOptions } from './backtest.ts'
+import { runningRoutes } from './running-routes.ts'
+import { decodeSeries, type Source } from './source.ts'
+import { unitTest } from './unit-test.ts'
+
+export type BacktestDependencies = Readonly<{
+  settings: Settings
+  clock: Clock
+  loaded: () => Loaded
+  queries: () => QueryService
+  /** Null unless the users of this server may read its embedded Alertmanager. */
+  alertmanager: object | null
+  ownAlertmanagerConfig: () => AlertmanagerConfig | null
+  alertmanagerConnections: () => readonly AlertmanagerConnection[]
+}>
+
+/** Alertmanagers of one cluster have the same routes, so only a few are tried. */
+const alertmanagersTried = 3
+
+export class ServerBacktests implements BacktestBackend {
+  readonly #deps: BacktestDependencies
+  #running = 0
+
+  constructor(deps: BacktestDependencies) {
+    this.#deps = deps
+  }
+
+  run(request: BacktestRequest, range: Readonly<{ startMs: number; endMs: number }>, signal: Cancellation): Promise<Backtest> {
+    return this.#admit(request, signal, async (groups, server, allowance) => {
+      const routing = await this.#routing(signal)
+      return backtest({ groups, ...range, routing, scope: request.scope, evaluationsMax: backtestLimits.evaluationsMax }, server, allowance)
+    })
+  }
+
+  unitTest(request: BacktestRequest, { atMs, alert }: Readonly<{ atMs: number; alert: string }>, signal: Cancellation): Promise<string> {
+    return this.#admit(request, signal, (groups, server, allowance) => {
+      const [rule] = groups.flatMap((group) => schedule(group, { startMs: atMs, endMs: atMs }, server))
+      if (rule === undefined) throw new PromhiveError('BAD_REQUEST', 'cannot write a unit test: there is no alerting rule')
+      const matchers = alert === '' ? [] : parseMetricSelector(alert).matchers
+      if (matchers?.every(({ kind }) => kind === '=') !== true)
+        throw new PromhiveError('BAD_REQUEST', 'invalid parameter "alert": expected labels such as {instance="a"}')
+      return unitTest(rule, { atMs, labels: labelsFrom(matchers.map(({ name, value }) => [name, value])) }, server, allowance)
+    })
+  }
+
+  /** Reads the rules of a request, and runs the work unless too many backtests are running. */
+  async #admit<T>(
+    request: BacktestRequest,
+    signal: Cancellation,
+    work: (groups: readonly RuleGroup[], server: BacktestedServer, allowance: Allowance) => Promise<T>,
+  ): Promise<T> {
+    const { settings, clock, loaded } = this.#deps
+    const { flags, promql: features, externalUrl } = settings
+    const { config, groups: running } = loaded()
+    if (this.#running >= backtestLimits.concurrencyMax)
+      throw new PromhiveError('UNAVAILABLE', `cannot backtest while ${this.#running} other backtests are running: try again in a moment`)
+    const checks = { ...ruleChecks(features), nameValidation: config.global.metricNameValidationScheme }
+    const { groups, problems } = parseRuleFile(request.rules, 'rules', checks)
+    if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.slice(0, 10).map(printProblem).join('\n'))
+    const server = {
+      config,
+      features,
+      externalUrl,
+      resendDelayMs: flags['rules.alert.resend-delay'],
+      groups: running,
+      isHive: flags['cluster.nats'] !== '',
+      source: this.#source(request, signal),
+    }
+    this.#running++
+    try {
+      return await work(groups, server, new Allowance(flags['query.timeout'], () => clock.monotonicMs(), signal))
+    } finally {
+      this.#running--
+    }
+  }
+
+  /** Reads what is stored, as rules do. If samples are unavailable, a query fails, because their absence would look like a quiet time. */
+  #source({ scope, origin }: BacktestRequest, signal: Cancellation): Source {
+    const shared = {
+      timeoutMs: null,
+      lookbackMs: null,
+      stats: 'none',
+      useStartTimestamps: null,
+      cost: null,
+      partialResponse: false,
+      origin,
+    } as const
+    return async (query, grid, limit) => {
+      const queries = this.#deps.queries()
+      const input = { ...shared, query, limit, ...(scope !== undefined && { scope: scope.matchers }) }
+      const { data } = await (grid.stepMs === 0
+        ? queries.instant({ ...input, timeMs: grid.startMs }, signal)
+        : queries.range({ ...input, ...grid, asColumns: false }, signal))
+      const text = Buffer.concat(data).toString()
+      releasePages(data)
+      return decodeSeries(JSON.parse(text))
+    }
+  }
+
+  async #routing(signal: Cancellation): Promise<BacktestOptions['routing']> {
+    const { settings, alertmanager, ownAlertmanagerConfig, alertmanagerConnections } = this.#deps
+    const own = ownAlertmanagerConfig()
+    if (own !== null && alertmanager === null) return 'the embedded Alertmanager has its own users'
+    if (own !== null)
+      return { config: own, origin: 'the embedded Alertmanager', retentionMs: settings.flags['alertmanager.data.retention'] }
+    let problem = 'this server sends alerts to no Alertmanager'
+    for (const { url, client, timeoutMs, relabel } of alertmanagerConnections().slice(0, alertmanagersTried)) {
+      const origin = `the Alertmanager at ${new URL(url).host}`
+      try {
+        return { ...(await runningRoutes(url.replace(/alerts$/, 'status'), client, { timeoutMs, signal })), origin, relabel }
+      } catch (thrown) {
+        problem = `cannot read the routes of ${origin}: ${messageOf(thrown)}`
+      }
+    }
+    return problem
+  }
+}

@@ -1,0 +1,73 @@
+// The result of a rule's expression at each of its evaluation times. An instant query for each would take minutes for a month, so range
+// queries fetch many of them at once. A range query fails if any of its steps does: it is then divided until the failing steps are known.
+import { backtestLimits } from '../../base/limits.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { traitsOf } from '../../promql/functions/signatures.ts'
+import { nodesOf, type Expression } from '../../rules/expression.ts'
+import type { QueryVector } from '../../rules/querying.ts'
+import { BacktestRefusal } from './allowance.ts'
+import { evaluationFailure, instantAt, type Grid, type Series, type Source } from './source.ts'
+
+/** The result of one evaluation, or the error message of its query. */
+export type SlotResult = QueryVector | string
+
+/** Bounds the size of a response, which is parsed without a pause. */
+const pointsMax = 100_000
+const firstSteps = 64
+const stepsMax = 4_096
+const growth = 4
+
+const emptyVector: QueryVector = { labels: [], values: new Float64Array(0), warnings: [] }
+
+/** Yields a result for each step of the grid, in order, some at a time. */
+export async function* slotResults({ expr, text }: Expression, grid: Grid, source: Source): AsyncGenerator<readonly SlotResult[]> {
+  const { endMs, stepMs } = grid
+  const widest = dependsOnRange(expr) ? 1 : stepsMax
+  let wanted = firstSteps
+  for (let startMs = grid.startMs; startMs <= endMs;) {
+    const steps = Math.min(wanted, widest, Math.floor((endMs - startMs) / stepMs) + 1)
+    const seriesMax = Math.min(backtestLimits.seriesMax, Math.floor(pointsMax / steps))
+    const part = steps === 1 ? instantAt(startMs) : { startMs, endMs: startMs + (steps - 1) * stepMs, stepMs }
+    const found = await source(text, part, seriesMax + 1).catch(evaluationFailure)
+    const isComplete = typeof found !== 'string' && found.length <= seriesMax
+    if (!isComplete && steps > 1) {
+      wanted = Math.ceil(steps / growth)
+      continue
+    }
+    if (!isComplete && typeof found !== 'string')
+      throw new BacktestRefusal(`a rule with more than ${seriesMax} alerts at once: aggregate or select fewer series in ${shortened(text)}`)
+    yield typeof found === 'string' ? [found] : vectorsOf(found, startMs, stepMs, steps)
+    startMs += steps * stepMs
+    wanted = typeof found === 'string' ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
+  }
+}
+
+const shortened = (text: string): string => (text.length > 100 ? `${text.slice(0, 100)} …` : text)
+
+/** Whether a step of a range query may differ from an instant query at its time: `@ end()`, `step()` and the like. */
+function dependsOnRange(expr: Expr): boolean {
+  const isRelative = (duration: unknown): boolean => /"kind":"(step|range)"/.test(JSON.stringify(duration))
+  return nodesOf(expr).some((node) => {
+    if (node.kind === 'call') return traitsOf(node.func).isOfQuery === true
+    if (node.kind === 'matrix') return isRelative(node.range)
+    if (node.kind !== 'selector' && node.kind !== 'subquery') return false
+    const durations = node.kind === 'selector' ? [node.offset] : [node.offset, node.range, node.step]
+    return (node.at !== null && node.at.kind !== 'time') || isRelative(durations)
+  })
+}
+
+/** Turns series over time into a vector for each step. */
+export function vectorsOf(all: readonly Series[], startMs: number, stepMs: number, steps: number): QueryVector[] {
+  const columns = Array.from({ length: steps }, (): { labels: Labels[]; values: number[] } | null => null)
+  for (const { labels, timesMs, values } of all) {
+    for (let i = 0; i < timesMs.length; i++) {
+      const column = (columns[steps === 1 ? 0 : Math.round((timesMs[i]! - startMs) / stepMs)] ??= { labels: [], values: [] })
+      column.labels.push(labels)
+      column.values.push(values[i]!)
+    }
+  }
+  return columns.map((column) =>
+    column === null ? emptyVector : { labels: column.labels, values: Float64Array.from(column.values), warnings: [] },
+  )
+}

@@ -1,0 +1,43 @@
+// How a backtest reads samples: through queries, so that it works alike inside a server and against any Prometheus API.
+import { PromhiveError } from '../../base/errors.ts'
+import { labelsFromObject, type Labels } from '../../model/labels.ts'
+import { parseGoFloat } from '../../model/number-text.ts'
+import { BacktestRefusal } from './allowance.ts'
+
+/** The times of a query's steps. `stepMs` is 0 for an instant query. */
+export type Grid = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+
+export type Series = Readonly<{ labels: Labels; timesMs: ArrayLike<number>; values: ArrayLike<number> }>
+
+/**
+ * Runs a query. Rejects with PromhiveError PROMQL_EXECUTION, QUERY_LIMIT or QUERY_COST_LIMIT if the evaluation fails.
+ * @param limit series beyond this number may be left out.
+ */
+export type Source = (expr: string, grid: Grid, limit: number) => Promise<readonly Series[]>
+
+/** Returns the message of an error that a rule would have got as well, and throws all others. */
+export function evaluationFailure(thrown: unknown): string {
+  const isOfQuery = thrown instanceof PromhiveError && ['PROMQL_EXECUTION', 'QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)
+  if (!isOfQuery || thrown instanceof BacktestRefusal) throw thrown
+  return thrown.message
+}
+
+export const instantAt = (timeMs: number): Grid => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
+
+type Point = readonly [seconds: number, value: unknown]
+type SeriesJson = Readonly<{ metric: Record<string, string>; value?: Point; histogram?: Point; values?: Point[]; histograms?: Point[] }>
+
+/** Converts the field `data` of a response of the query API. A native histogram counts as 0, as in the value of an alert. */
+export function decodeSeries(data: unknown): Series[] {
+  const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
+  const all = resultType === 'scalar' ? [{ metric: {}, value: result as Point }] : resultType === 'string' ? [] : (result as SeriesJson[])
+  return all.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
+    const single = value ?? histogram
+    const points = single === undefined ? values.concat(histograms) : [single]
+    return {
+      labels: labelsFromObject(metric),
+      timesMs: Float64Array.from(points, ([seconds]) => Math.round(seconds * 1000)),
+      values: Float64Array.from(points, ([, text]) => (typeof text === 'string' ? (parseGoFloat(text) ?? NaN) : 0)),
+    }
+  })
+}

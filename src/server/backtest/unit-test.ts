@@ -1,0 +1,167 @@
+// Writes a file for `promtool test rules` from a time at which a rule fired. Such a test has one sample for each interval, so the stored
+// samples are resampled, and the expected alerts come from running the rule over these.
+import { stringify } from 'yaml'
+import { PromhiveError } from '../../base/errors.ts'
+import { printDuration } from '../../model/duration.ts'
+import { labelPairs, labelsKey, labelsToObject, labelValue, printSeries, type Labels } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { formatSampleValue } from '../../model/number-text.ts'
+import { staleNaN } from '../../model/staleness.ts'
+import { escapeRegex } from '../../base/escapes.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../promql/engine.ts'
+import { traitsOf } from '../../promql/functions/signatures.ts'
+import { printMatcher } from '../../promql/print.ts'
+import { MemoryStorage } from '../../promql/promqltest/storage.ts'
+import { nodesOf, readExpression } from '../../rules/expression.ts'
+import type { Allowance } from './allowance.ts'
+import type { BacktestedServer } from './backtest.ts'
+import { RuleReplay, type ScheduledRule } from './rule-replay.ts'
+import type { Grid, Series, Source } from './source.ts'
+
+/** A time at which a rule began to fire, and labels of the alert. */
+export type Firing = Readonly<{ atMs: number; labels: Labels }>
+
+/** A value for each step; null where the series has none. */
+type InputSeries = Readonly<{ labels: Labels; values: readonly (number | null)[] }>
+
+const seriesMax = 100
+const stepsMax = 6_000
+const valuesMax = 100_000
+/** Resampled windows may cross the threshold a little later than the stored ones did. */
+const stepsAfter = 4
+/** The lookback of promtool. */
+const lookbackMs = 5 * 60_000
+/** Queries over the test's series cannot pause. */
+const queryLimits = { samplesMax: 1_000_000, durationMs: 1_000 }
+
+const refusal = (why: string): PromhiveError => new PromhiveError('QUERY_LIMIT', `cannot write a unit test: ${why}`)
+
+/** Returns the text of a test for a file `rules.yml` with the rule. Rejects with PromhiveError if the samples make no test. */
+export async function unitTest(rule: ScheduledRule, firing: Firing, server: BacktestedServer, allowance: Allowance): Promise<string> {
+  const { stepMs } = rule.slots
+  const endMs = firing.atMs - rule.queryOffsetMs
+  const planning = { lookbackMs, defaultSubqueryStepMs: stepMs, features: server.features }
+  const leaves = plan(rule.expression.expr, { ...planning, startMs: endMs - rule.options.forMs, endMs, stepMs }).leaves.map(
+    ({ leaf }) => leaf,
+  )
+  if (leaves.some((leaf) => leaf.endMs > endMs)) throw refusal('the rule reads samples from after its evaluation')
+  const reachMs = leaves.reduce((most, { startMs }) => Math.max(most, endMs - startMs), rule.options.forMs)
+  const stepsBefore = Math.ceil(reachMs / stepMs) + 1
+  const steps = stepsBefore + 1 + stepsAfter
+  if (steps > stepsMax) throw refusal(`it would need ${steps} samples for each series, and the limit is ${stepsMax}`)
+  const grid = { startMs: endMs - stepsBefore * stepMs, endMs: endMs + stepsAfter * stepMs, stepMs }
+  // Series that contradict the alert's labels are rarely needed. They are, for example, if the rule compares a series with all others
+  const ofAlert = [...labelPairs(firing.labels)].filter(([name]) => name !== 'alertname' && labelValue(rule.options.labels, name) === '')
+  const narrowing = ofAlert.map(([name, value]): Matcher => ({ name, kind: '=~', value: `${escapeRegex(value)}|` }))
+  for (const more of narrowing.length === 0 ? [[]] : [narrowing, []]) {
+    const selectors = new Set(leaves.map(({ matchers }) => `{${[...matchers, ...more].map((one) => printMatcher(one)).join(', ')}}`))
+    const inputs = await inputSeries(selectors, grid, server.source)
+    const text = await testOver(inputs, rule, grid, planning, server, allowance)
+    if (text !== null) return text
+  }
+  throw refusal(`the rule does not fire over samples that are ${printDuration(stepMs)} apart`)
+}
+
+async function inputSeries(selectors: Iterable<string>, grid: Grid, source: Source): Promise<InputSeries[]> {
+  const steps = (grid.endMs - grid.startMs) / grid.stepMs + 1
+  const most = Math.min(seriesMax, Math.floor(valuesMax / steps))
+  const inputs = new Map<string, InputSeries>()
+  for (const selector of selectors) {
+    for (const series of await source(selector, grid, most + 1)) {
+      const values = new Array<number | null>(steps).fill(null)
+      for (let i = 0; i < series.timesMs.length; i++) values[(series.timesMs[i]! - grid.startMs) / grid.stepMs] = series.values[i]!
+      inputs.set(labelsKey(series.labels), { labels: series.labels, values })
+    }
+    if (inputs.size > most) throw refusal(`the alert depends on more than ${most} series`)
+  }
+  return [...inputs.values()]
+}
+
+type Planning = Readonly<{ lookbackMs: number; defaultSubqueryStepMs: number; features: PromqlFeatures }>
+
+/** Returns null if the rule does not fire. */
+async function testOver(
+  stored: readonly InputSeries[],
+  rule: ScheduledRule,
+  grid: Grid,
+  planning: Planning,
+  server: BacktestedServer,
+  allowance: Allowance,
+): Promise<string | null> {
+  const { name: alertname, labels, annotations } = rule.options
+  const { stepMs } = grid
+  // Tests start in 1970 unless they name a time, which only newer versions of promtool can read
+  const startMs = readsClock(rule) ? grid.startMs : 0
+  const slots = { startMs, endMs: startMs + grid.endMs - grid.startMs, stepMs }
+  const isExternal = [...labels, ...annotations].some((text) => /external(Labels|URL)/i.test(text))
+  const { externalLabels } = server.config.global
+  const settings = { externalLabels: isExternal ? externalLabels : [], externalUrl: isExternal ? server.externalUrl : '', resendDelayMs: 0 }
+  // Prometheus 2 includes a sample at the very start of a window, and Prometheus 3 does not. If no sample is there, both pass the test
+  const hasWindows = nodesOf(rule.expression.expr).some(({ kind }) => kind === 'matrix') && stepMs > 1
+  const sampleMs = hasWindows ? stepMs - 1 : stepMs
+  const inputs = stored.map((series) => (hasWindows ? { ...series, values: series.values.with(0, null) } : series))
+  const source = memorySource(inputs, { ...slots, stepMs: sampleMs }, planning, allowance)
+  const replay = new RuleReplay({ ...rule, slots, queryOffsetMs: rule.group.queryOffsetMs ?? 0 }, settings, source, allowance)
+  const periods = (await replay.run()).alerts.flatMap((alert) => alert.periods.map((period) => ({ ...period, labels: alert.labels })))
+  const firedAtMs = periods.reduce((first, period) => Math.min(first, period.firedAtMs ?? Infinity), Infinity)
+  if (firedAtMs === Infinity) return null
+  if (replay.templateProblem !== '') throw refusal(replay.templateProblem)
+  const expected = periods
+    .filter((period) => period.firedAtMs === firedAtMs)
+    .map(({ labels: { alertname: _, ...others }, annotations: texts }) => ({ exp_labels: others, exp_annotations: texts }))
+  const at = (ms: number, alerts: typeof expected) => ({ eval_time: printDuration(ms - startMs), alertname, exp_alerts: alerts })
+  const used = Math.floor((firedAtMs - startMs) / sampleMs) + 1
+  const test = {
+    interval: printDuration(sampleMs),
+    ...(startMs !== 0 && { start_timestamp: new Date(startMs).toISOString() }),
+    ...(isExternal && { external_labels: labelsToObject(externalLabels), external_url: server.externalUrl }),
+    input_series: inputs.map((series) => ({ series: printSeries(series.labels), values: printValues(series.values.slice(0, used)) })),
+    alert_rule_test: [...(firedAtMs > startMs ? [at(firedAtMs - stepMs, [])] : []), at(firedAtMs, expected)],
+  }
+  return stringify(
+    { rule_files: ['rules.yml'], evaluation_interval: printDuration(stepMs), tests: [test] },
+    { version: '1.1', lineWidth: 0, directives: false },
+  )
+}
+
+function readsClock({ expression }: ScheduledRule): boolean {
+  return nodesOf(expression.expr).some((node) =>
+    node.kind === 'call'
+      ? node.func !== 'predict_linear' && traitsOf(node.func).dependsOnTime === true
+      : 'at' in node && node.at?.kind === 'time',
+  )
+}
+
+/** Prints values in promtool's notation, in which `5+0x2` is `5 5 5`, `stale` ends a series and `_` is a gap. */
+function printValues(values: InputSeries['values']): string {
+  const words: string[] = []
+  for (let from = 0, to = 0; from < values.length; from = to) {
+    const value = values[from]!
+    while (to < values.length && Object.is(values[to], value)) to++
+    const count = to - from
+    if (value === null) {
+      const gaps = from === 0 ? count : count - 1
+      if (from > 0) words.push('stale')
+      if (gaps > 0) words.push(`_x${gaps}`)
+    } else if (count > 2 && Number.isFinite(value)) words.push(`${formatSampleValue(value)}+0x${count - 1}`)
+    else for (let i = 0; i < count; i++) words.push(formatSampleValue(value).replace('+Inf', 'Inf'))
+  }
+  return words.join(' ')
+}
+
+function memorySource(inputs: readonly InputSeries[], { startMs, stepMs }: Grid, planning: Planning, allowance: Allowance): Source {
+  const storage = new MemoryStorage()
+  for (const { labels, values } of inputs) {
+    values.forEach((value, i) => {
+      if (value !== null || (values[i - 1] ?? null) !== null) storage.append(labels, startMs + i * stepMs, value ?? staleNaN)
+    })
+  }
+  return async (text, grid): Promise<Series[]> => {
+    const { monotonicMs: nowMs } = allowance
+    const budget = new Budget({ samplesMax: queryLimits.samplesMax, deadlineMs: nowMs() + queryLimits.durationMs, nowMs })
+    const { value } = runQuery(plan(readExpression(text, planning.features).expr, { ...planning, ...grid }), storage, budget)
+    if (grid.stepMs > 0) return matrixSeries(value).map(({ labels, times, values }) => ({ labels, timesMs: times, values }))
+    return vectorSamplesOf(value).map((sample) => ({ labels: sample.labels, timesMs: [grid.startMs], values: [sample.value] }))
+  }
+}

@@ -1,0 +1,194 @@
+// /draft?expr=…: drafts an alerting rule, and shows what it would have done in the past. Nothing is stored: the URL contains the rule.
+import { useMemo, useState } from 'preact/hooks'
+import type { Backtest, RuleBacktest } from '../../../protocols/http/backtest.ts'
+import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
+import type { QueryParts } from '../../../protocols/http/query-parts.ts'
+import { go, useAddress } from '../address.ts'
+import { isTenant } from '../caller.ts'
+import { nowMs } from '../clock.ts'
+import { columnsOf } from '../columns.ts'
+import { useApi } from '../load.ts'
+import { Button, Problem } from '../parts/elements.tsx'
+import { Plot, type Shade } from '../parts/plot.tsx'
+import { clockText, countText, durationText, readDuration, seriesText } from '../text.ts'
+import { useUnit } from '../use-unit.ts'
+import { DraftFiles } from './parts/draft-files.tsx'
+import { DraftForm } from './parts/draft-form.tsx'
+import { Firings, firingsOf, Notifications } from './parts/draft-results.tsx'
+import { draftParameters, readDraft, ruleFile, type DraftRule } from './parts/draft-rule.ts'
+
+const ranges = ['1h', '6h', '1d', '7d', '30d']
+const dayMs = 86_400_000
+const graphSteps = 500
+const linesMax = 100
+
+type Range = Readonly<{ startMs: number; endMs: number }>
+
+export default function DraftPage() {
+  const { parameters } = useAddress()
+  const search = parameters.toString()
+  const rule = useMemo(() => readDraft(parameters), [search])
+  const [runs, setRuns] = useState(0)
+  const last = parameters.get('last') ?? '1d'
+  const end = Number(parameters.get('end'))
+  const range = useMemo(() => {
+    const endMs = end > 0 ? end * 1000 : Math.floor(nowMs() / 1000) * 1000
+    return { startMs: endMs - (readDuration(last) ?? dayMs), endMs }
+  }, [search, runs])
+  const show = (next: DraftRule, time: Readonly<Record<string, string>>): void => {
+    setRuns(runs + 1)
+    go(
+      'draft',
+      new URLSearchParams([
+        ...(next === rule ? [...parameters].filter(([name]) => name !== 'last' && name !== 'end') : draftParameters(next)),
+        ...Object.entries(time),
+      ]),
+    )
+  }
+  return (
+    <>
+      <div class="bar">
+        <h1>Draft an alert</h1>
+        <span class="tabs push" role="group" aria-label="Time of the backtest">
+          {ranges.map((one) => (
+            <Button key={one} aria-pressed={last === one && !(end > 0)} onClick={() => show(rule, { last: one })}>
+              {one}
+            </Button>
+          ))}
+        </span>
+      </div>
+      <Draft
+        key={rule.expr}
+        rule={rule}
+        isSubmitted={parameters.has('for')}
+        range={range}
+        submit={(next) => show(next, { last, ...(end > 0 && { end: String(end) }) })}
+        zoom={(startMs, endMs) =>
+          show(rule, { last: `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`, end: String(Math.round(endMs / 1000)) })
+        }
+      />
+    </>
+  )
+}
+
+type DraftProps = Readonly<{
+  rule: DraftRule
+  /** False after a link from a query, which may still lack a threshold. */
+  isSubmitted: boolean
+  range: Range
+  submit: (rule: DraftRule) => void
+  zoom: (startMs: number, endMs: number) => void
+}>
+
+function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
+  const isEmpty = rule.expr.trim() === ''
+  const parts = useApi<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
+  const isParsed = parts.answer !== null
+  const comparison = parts.answer?.data.comparison ?? null
+  const isCondition = isParsed && (isSubmitted || comparison !== null)
+  const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
+  const backtest = useApi<Backtest>(isCondition ? 'api/promhive/backtest' : '', { rules: ruleFile(rule), ...times })
+  const result = isCondition && !backtest.isLoading && backtest.problem === '' ? backtest.answer?.data : undefined
+  const found = result?.rules[0]
+  const firings = useMemo(() => (found === undefined ? [] : firingsOf(found)), [found])
+  const query = comparison?.text ?? rule.expr
+  const unit = useUnit(isParsed ? [query] : [])
+  if (!isEmpty && !isParsed && parts.problem === '') return <Problem text="" waits />
+  const status = !isCondition
+    ? 'Choose a threshold, and press Backtest to see when the alert would have fired. Nothing is saved or sent.'
+    : found !== undefined
+      ? `${countText(found.evaluations)} evaluations, one every ${durationText(found.intervalMs)}, as if the rule had been added ${clockText(range.startMs)}.`
+      : backtest.isLoading
+        ? 'The backtest is running …'
+        : ''
+  return (
+    <>
+      <DraftForm key={ruleFile(rule)} rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} />
+      <Problem text={parts.problem} />
+      {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, found, unit, zoom }} />}
+      <p class="hint" role="status">
+        {status}
+      </p>
+      {/* The position is that in a file which the user has not written */}
+      {isCondition && !backtest.isLoading && (
+        <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />
+      )}
+      {found?.failures != null && (
+        <Problem
+          text={`${countText(found.failures.count)} evaluations would have failed, first ${clockText(found.failures.firstAtMs)}: ${found.failures.message}`}
+        />
+      )}
+      {result?.warnings.map((text) => (
+        <p key={text} class="notice name">
+          {text}
+        </p>
+      ))}
+      {result !== undefined && found !== undefined && (
+        <>
+          {isTenant && <p class="notice">This backtest reads only your series. A rule in the server reads those of all tenants.</p>}
+          <div class="columns two">
+            <Firings rule={found} firings={firings} endMs={result.endMs} unit={unit} />
+            <Notifications notifications={result.notifications} />
+          </div>
+          <DraftFiles rule={rule} firing={firings.at(-1)} />
+        </>
+      )}
+    </>
+  )
+}
+
+type CourseProps = Pick<DraftProps, 'range' | 'zoom'> &
+  Readonly<{ query: string; threshold: number | null; found: RuleBacktest | undefined; unit: string }>
+
+/** A graph of the query with the threshold, and of the times when any alert was pending or firing. */
+function Course({ query, threshold, range: { startMs, endMs }, found, unit, zoom }: CourseProps) {
+  const stepMs = Math.max(1_000, Math.ceil((endMs - startMs) / graphSteps / 1000) * 1000)
+  // The last step is at the end, so that a server that has just started has a value to show
+  const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
+  const grid = { start: String(firstMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
+  const { answer, problem } = useApi<SeriesData>('api/v1/query_range', { query, ...grid, limit: String(linesMax + 1) })
+  const all = answer?.data.result ?? []
+  const lines = useMemo(() => all.slice(0, linesMax), [answer])
+  const data = useMemo(() => columnsOf(lines.map(({ values }) => values ?? []), firstMs, endMs, stepMs), [lines, firstMs, endMs]) // prettier-ignore
+  const names = useMemo(() => lines.map(({ metric }) => seriesText(metric)), [lines])
+  const shades = useMemo(() => (found === undefined ? [] : shadesOf(found, endMs)), [found])
+  return (
+    <section class="panel">
+      <Problem text={problem} />
+      <Plot
+        {...{ data, startMs, endMs, threshold, shades, unit, names, zoom }}
+        heightPx={260}
+        label={`The query since ${clockText(startMs)}`}
+      />
+      <p class="quiet">
+        <i class="shade waiting" /> pending <i class="shade bad" /> firing
+        {answer !== null && ` – ${all.length > linesMax ? `the first ${linesMax}` : all.length || 'no'} series`}
+      </p>
+    </section>
+  )
+}
+
+/** Joins overlapping periods, because their shades would add up. Firing hides pending. */
+function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
+  const changes = alerts.flatMap(({ periods }) =>
+    periods.flatMap(({ activeAtMs, firedAtMs, endedAtMs }) => [
+      { atMs: activeAtMs, active: 1, firing: 0 },
+      { atMs: firedAtMs ?? activeAtMs, active: 0, firing: firedAtMs === null ? 0 : 1 },
+      { atMs: endedAtMs ?? endMs, active: -1, firing: firedAtMs === null ? 0 : -1 },
+    ]),
+  )
+  const shades: Shade[] = []
+  let [active, firing, fromMs] = [0, 0, 0]
+  for (const change of changes.sort((a, b) => a.atMs - b.atMs)) {
+    const kind = firing > 0 ? 'bad' : 'waiting'
+    const last = shades.at(-1)
+    if (active > 0 && change.atMs > fromMs) {
+      if (last?.kind === kind && last.toMs === fromMs) shades[shades.length - 1] = { ...last, toMs: change.atMs }
+      else shades.push({ fromMs, toMs: change.atMs, kind })
+    }
+    active += change.active
+    firing += change.firing
+    fromMs = change.atMs
+  }
+  return shades
+}

@@ -1,0 +1,122 @@
+// The fields of a drafted rule. A comparison with a number at the end of its expression has fields of its own.
+import { useState } from 'preact/hooks'
+import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
+import { Button, Choice } from '../../parts/elements.tsx'
+import { Expression } from '../../parts/expression.tsx'
+import { compared, type DraftRule, type Pairs } from './draft-rule.ts'
+
+const operators = ['>', '>=', '<', '<=', '==', '!='].map((operator) => [operator, `is ${operator}`] as const)
+/** In place of an operator: every series of the query is an alert. */
+const anyResult = ''
+
+type Props = Readonly<{
+  rule: DraftRule
+  comparison: QueryParts['comparison']
+  /** Whether the expression is a whole condition, even if it has no comparison. */
+  isCondition: boolean
+  submit: (rule: DraftRule) => void
+}>
+
+export function DraftForm({ rule: initial, comparison, isCondition, submit }: Props) {
+  const [rule, setRule] = useState(initial)
+  const [query, setQuery] = useState(comparison?.text ?? initial.expr)
+  const [operator, setOperator] = useState(comparison?.operator ?? (isCondition ? anyResult : '>'))
+  const [threshold, setThreshold] = useState(comparison === null ? '' : String(comparison.threshold))
+  const change = (changes: Partial<DraftRule>): void => setRule((before) => ({ ...before, ...changes }))
+  const duration = (field: 'for' | 'keepFiringFor', text: string) => (
+    <label>
+      {text}
+      <input
+        class="short"
+        value={rule[field]}
+        placeholder="0s"
+        pattern="\s*(0|(\d+(ms|[smhdwy]))+)\s*"
+        title="A duration such as 5m or 1h30m"
+        onInput={(event) => change({ [field]: event.currentTarget.value })}
+      />
+    </label>
+  )
+  return (
+    <form
+      id="draft"
+      class="panel draft"
+      onSubmit={(event) => {
+        event.preventDefault()
+        submit({ ...rule, expr: operator === anyResult ? query : compared(query, operator, threshold) })
+      }}
+    >
+      <div class="ask">
+        <Expression
+          text={query}
+          version={0}
+          set={setQuery}
+          run={() => document.forms.namedItem('draft')!.requestSubmit()}
+          cancel={() => {}}
+          wantsEditor
+          label="Query"
+        />
+      </div>
+      <div class="bar">
+        <label>
+          Fire if it
+          <Choice value={operator} choose={setOperator} options={[...operators, [anyResult, 'has a result']]} />
+        </label>
+        {operator !== anyResult && (
+          <input
+            class="threshold"
+            aria-label="Threshold"
+            placeholder="threshold"
+            required
+            pattern="[^,]*"
+            title="A number such as 0.9, without commas"
+            value={threshold}
+            onInput={(event) => setThreshold(event.currentTarget.value)}
+          />
+        )}
+        {duration('for', 'for')}
+        {duration('keepFiringFor', 'keep firing for')}
+        <label>
+          Name
+          <input value={rule.name} required onInput={(event) => change({ name: event.currentTarget.value })} />
+        </label>
+      </div>
+      <div class="columns">
+        <PairFields what="label" pairs={rule.labels} set={(labels) => change({ labels })} />
+        <PairFields what="annotation" pairs={rule.annotations} set={(annotations) => change({ annotations })} />
+      </div>
+      <button type="submit" class="main">
+        Backtest
+      </button>
+    </form>
+  )
+}
+
+function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs: Pairs; set: (pairs: Pairs) => void }) {
+  return (
+    <fieldset>
+      <legend>{what === 'label' ? 'Labels, which choose the route' : 'Annotations'}</legend>
+      {pairs.map(([name, value], i) => (
+        <div key={i} class="ask">
+          <input
+            aria-label={`Name of ${what} ${i + 1}`}
+            value={name}
+            onInput={(event) => set(pairs.with(i, [event.currentTarget.value.trim(), value]))}
+          />
+          <textarea
+            rows={1}
+            spellcheck={false}
+            aria-label={`Value of ${what} ${i + 1}`}
+            value={value}
+            onInput={(event) => set(pairs.with(i, [name, event.currentTarget.value]))}
+          />
+          <Button aria-label={`Remove ${what} ${i + 1}`} onClick={() => set(pairs.toSpliced(i, 1))}>
+            ×
+          </Button>
+        </div>
+      ))}
+      <Button class="plain" onClick={() => set([...pairs, ['', '']])}>
+        + Add {what === 'label' ? 'a label' : 'an annotation'}
+      </Button>
+    </fieldset>
+  )
+}

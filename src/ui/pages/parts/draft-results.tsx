@@ -1,0 +1,125 @@
+// What a backtest has found: when the alerts would have fired, and who would have been notified.
+import type { AlertPeriod, Backtest, BacktestNotification, RuleBacktest } from '../../../../protocols/http/backtest.ts'
+import { Facts, Labels, Long, State } from '../../parts/elements.tsx'
+import { clockText, countText, durationText, type LabelSet } from '../../text.ts'
+import { valueText } from '../../values.ts'
+
+export type Firing = AlertPeriod & Readonly<{ firedAtMs: number; labels: LabelSet }>
+
+const shownMax = 50
+
+const times = (count: number): string => (count === 1 ? 'once' : `${countText(count)} times`)
+
+/** The periods in which an alert fired, the oldest first. */
+export function firingsOf({ alerts }: RuleBacktest): Firing[] {
+  return alerts
+    .flatMap(({ labels, periods }) =>
+      periods.flatMap(({ firedAtMs, ...period }) => (firedAtMs === null ? [] : [{ ...period, firedAtMs, labels }])),
+    )
+    .sort((a, b) => a.firedAtMs - b.firedAtMs)
+}
+
+export function Firings({ rule, firings, endMs, unit }: { rule: RuleBacktest; firings: readonly Firing[]; endMs: number; unit: string }) {
+  const onlyPending = rule.alerts.reduce((sum, { periods }) => sum + periods.length, 0) - firings.length
+  const alerts = new Set(firings.map(({ labels }) => labels)).size
+  return (
+    <section>
+      <h2>Alerts</h2>
+      <p>
+        {firings.length === 0 ? (
+          <State of="good">It would not have fired.</State>
+        ) : (
+          <State of="bad">
+            It would have fired {times(firings.length)}
+            {alerts > 1 && `, for ${countText(alerts)} series`}.
+          </State>
+        )}
+        {onlyPending > 0 && ` It would have been pending without firing ${times(onlyPending)}.`}
+      </p>
+      {firings.length > 0 && (
+        <ul class="cards">
+          {firings.slice(0, shownMax).map(({ labels, firedAtMs, endedAtMs, value, annotations = {} }, i) => (
+            <li key={i} class="firing">
+              <b>{clockText(firedAtMs)}</b>
+              <span>
+                for {durationText((endedAtMs ?? endMs) - firedAtMs)}
+                {endedAtMs === null && ', and still firing'}
+              </span>
+              {value !== undefined && <span class="quiet">value {valueText(Number(value.replace('Inf', 'Infinity')), unit)}</span>}
+              <Labels labels={labels} without={['alertname']} />
+              {Object.entries(annotations).map(([name, text]) => (
+                <p key={name}>
+                  <span class="quiet">{name}:</span> <Long text={text} />
+                </p>
+              ))}
+            </li>
+          ))}
+        </ul>
+      )}
+      {firings.length > shownMax && (
+        <p class="hint">{countText(firings.length - shownMax)} more: drag across the graph to see a shorter time.</p>
+      )}
+    </section>
+  )
+}
+
+export function Notifications({ notifications }: Pick<Backtest, 'notifications'>) {
+  if (notifications === null) return null
+  const { origin, receivers, first } = notifications
+  const count = receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
+  return (
+    <section>
+      <h2>Notifications</h2>
+      <p>
+        {count === 0 ? 'Nobody would have been notified' : `${countText(count)} would have been sent`}, with the current routes of {origin}.{' '}
+        <span class="quiet">Grouping, inhibition and time intervals apply; silences do not.</span>
+      </p>
+      {receivers.length > 0 && (
+        <Facts columns={['Receiver', '#Firing', '#Resolved']}>
+          {receivers.flatMap(({ name, integrations }) =>
+            (integrations.length > 0 ? integrations : [{ integration: 'without integrations', notifications: 0, resolved: 0 }]).map(
+              (one) => (
+                <tr key={`${name} ${one.integration}`}>
+                  <td class="wraps">
+                    <b>{name}</b> <span class="quiet">{one.integration}</span>
+                  </td>
+                  <td class="number">{countText(one.notifications - one.resolved)}</td>
+                  <td class="number">{countText(one.resolved)}</td>
+                </tr>
+              ),
+            ),
+          )}
+        </Facts>
+      )}
+      {count > 0 && (
+        <details>
+          <summary>{count > shownMax ? `The first ${shownMax}` : 'Each of them'}</summary>
+          <ul class="cards">
+            {first.slice(0, shownMax).map((one, i) => (
+              <Sent key={i} notification={one} />
+            ))}
+          </ul>
+        </details>
+      )}
+    </section>
+  )
+}
+
+function Sent({
+  notification: { atMs, receiver, integration, reason, groupLabels, firing, resolved },
+}: {
+  notification: BacktestNotification
+}) {
+  return (
+    <li>
+      <b>{clockText(atMs)}</b>
+      <span class="name">
+        {receiver} <span class="quiet">{integration}</span>
+      </span>
+      <span>
+        {reason}: {countText(firing)} firing, {countText(resolved)} resolved
+      </span>
+      <Labels labels={groupLabels} without={['alertname']} />
+    </li>
+  )
+}

@@ -1,0 +1,99 @@
+// An alerting rule that is being drafted: as the parameters of /draft, and as the files that users copy.
+
+export type Pairs = readonly (readonly [name: string, value: string])[]
+
+export type DraftRule = Readonly<{
+  name: string
+  expr: string
+  /** Durations as typed; '' for none. */
+  for: string
+  keepFiringFor: string
+  labels: Pairs
+  annotations: Pairs
+  /** Of an existing rule, so that it is backtested at its own evaluation times; else ''. */
+  group: string
+  interval: string
+}>
+
+const suggestions = {
+  for: '5m',
+  labels: [['severity', 'warning']],
+  annotations: [['summary', 'The value is {{ $value | humanize }}']],
+} as const
+
+/** A link from a query has only `expr`, and gets suggestions for the rest. */
+export function readDraft(parameters: URLSearchParams): DraftRule {
+  const read = (name: string): string => parameters.get(name) ?? ''
+  const pairs = (prefix: string): Pairs =>
+    [...parameters].flatMap(([name, value]) => (name.startsWith(prefix) ? [[name.slice(prefix.length), value] as const] : []))
+  return {
+    name: read('name') || 'NewAlert',
+    expr: read('expr'),
+    keepFiringFor: read('keep_firing_for'),
+    group: read('group'),
+    interval: read('interval'),
+    ...(parameters.has('for') ? { for: read('for'), labels: pairs('label.'), annotations: pairs('annotation.') } : suggestions),
+  }
+}
+
+export function draftParameters({ name, expr, keepFiringFor, labels, annotations, group, interval, ...rule }: DraftRule): URLSearchParams {
+  const optional = Object.entries({ keep_firing_for: keepFiringFor, group, interval }).filter(([, value]) => value !== '')
+  const prefixed = (prefix: string, pairs: Pairs): string[][] =>
+    pairs.filter(([key]) => key !== '').map(([key, value]) => [prefix + key, value])
+  return new URLSearchParams([
+    ...Object.entries({ name, expr, for: rule.for }),
+    ...optional,
+    ...prefixed('label.', labels),
+    ...prefixed('annotation.', annotations),
+  ])
+}
+
+/** Appends a comparison to a query. `and`, `or` and `unless` bind more loosely than it, so a query with them needs parentheses. */
+export function compared(query: string, operator: string, threshold: string): string {
+  const code = query.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g, (text) => (text[0] === '#' ? '#' : ''))
+  let depth = 0
+  const outermost = code.replace(/[^]/g, (char) =>
+    char === '(' ? (depth++, ' ') : char === ')' ? (depth--, ' ') : depth === 0 ? char : '',
+  )
+  const left = code.includes('#') ? `${query.trim()}\n` : query.trim()
+  return `${/\b(and|or|unless)\b/i.test(outermost) ? `(${left})` : left} ${operator} ${threshold.trim()}`
+}
+
+/** A YAML scalar, without quotes where no version of YAML would read anything but this text. */
+function scalar(text: string): string {
+  const isPlain = /^[a-z_(][ -~]*$/i.test(text) && !/: | #|[: ]$|^(y|n|yes|no|on|off|true|false|null|_[\d_.]*)$/i.test(text)
+  if (isPlain || /^(\d+(ms|[smhdwy]))+$/.test(text)) return text
+  // Some characters are line breaks or not allowed in YAML, although JSON does not escape them
+  const special = /[\p{Cc}\u2028\u2029\ufeff\ufffe\uffff]/gu
+  if (text.search(special) < 0) return `'${text.replaceAll("'", "''")}'`
+  return JSON.stringify(text).replace(special, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`)
+
+function groupLines(rule: DraftRule): string[] {
+  const field = (name: string, value: string): string[] => (value.trim() === '' ? [] : [`${name}: ${scalar(value.trim())}`])
+  const map = (name: string, pairs: Pairs): string[] =>
+    pairs.length === 0 ? [] : [`${name}:`, ...indented(pairs.map(([key, value]) => `${scalar(key)}: ${scalar(value)}`))]
+  const fields = [
+    ...field('expr', rule.expr),
+    ...field('for', rule.for),
+    ...field('keep_firing_for', rule.keepFiringFor),
+    ...map('labels', rule.labels),
+    ...map('annotations', rule.annotations),
+  ]
+  const group = [...field('interval', rule.interval), 'rules:', ...indented([`- alert: ${scalar(rule.name)}`, ...indented(fields)])]
+  return ['groups:', ...indented([`- name: ${scalar(rule.group || rule.name)}`, ...indented(group)])]
+}
+
+export const ruleFile = (rule: DraftRule): string => `${groupLines(rule).join('\n')}\n`
+
+/** The rule as a resource of prometheus-operator. */
+export function prometheusRule(rule: DraftRule): string {
+  const words = rule.name
+    .replace(/([a-z\d])([A-Z])/g, '$1-$2')
+    .toLowerCase()
+    .match(/[a-z\d]+/g) ?? ['alert']
+  const head = ['apiVersion: monitoring.coreos.com/v1', 'kind: PrometheusRule', 'metadata:', `  name: ${scalar(words.join('-'))}`, 'spec:']
+  return `${[...head, ...indented(groupLines(rule))].join('\n')}\n`
+}
