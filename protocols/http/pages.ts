@@ -17,6 +17,7 @@ export type Page = Readonly<{
 export type Pages = Readonly<Record<string, Page>>
 
 export const pagesOfPrometheus: Pages = {
+  overview: { title: 'Overview', place: 'main', needs: 'samples' },
   query: { title: 'Query', place: 'main', needs: 'samples' },
   explore: { title: 'Explore', place: 'main', needs: 'samples' },
   dashboards: { title: 'Dashboards', place: 'main', needs: 'samples' },

@@ -161,7 +161,8 @@ export type TsdbStatusData = Readonly<{
   seriesCountByFocusLabelValue?: readonly NamedValue[]
 }>
 export type FeaturesData = Readonly<Record<string, Readonly<Record<string, boolean>>>>
-export type NotificationData = Readonly<{ text: string; date: string; active: boolean }>
+/** `details`: the problems of a failed reload. */
+export type NotificationData = Readonly<{ text: string; date: string; active: boolean; details?: readonly string[] }>
 
 /**
  * The response of /api/promhive/discovered: for each scrape pool, the number of targets that match the search.

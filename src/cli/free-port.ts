@@ -22,7 +22,8 @@ export async function freePortBetween(start: number, end: number): Promise<numbe
   }
 }
 
-function isFree(port: number): Promise<boolean> {
+/** Whether a program could listen on this port of loopback. */
+export function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer()
     server.once('error', () => resolve(false))

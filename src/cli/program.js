@@ -36,6 +36,7 @@ const main = built ? 'main.cjs' : 'main.ts'
 
 const usage = `promhive <command> [flags]
 
+  init          write the configuration and the first alerts for this machine
   serve         scrape, store, query and alert (default); its flags are those of Prometheus
   alertmanager  receive alerts, group them and send notifications; its flags are those of Alertmanager
   pushgateway   store metrics that batch jobs push; its flags are those of Pushgateway
@@ -44,19 +45,25 @@ const usage = `promhive <command> [flags]
   cluster       show the state of a hive and move work between its nodes
   sim           simulate hives in virtual time, with random faults
   chaos         test hives of real processes on this machine, with faults
+  completion    print a script that completes commands and flags in Bash or Zsh
 
 promhive <command> --help describes a command.
 `
 
+/** @param {string} name */
+const load = (name) => loadProgram(`${programs}${name}/${main}`)
+
 async function run() {
-  if (isServe) return (await loadProgram(`${programs}serve/${main}`)).serve(command === 'serve' ? rest : [command, ...rest], threads)
-  if (command === 'pushgateway') return (await loadProgram(`${programs}pushgateway/${main}`)).pushgateway(rest)
-  if (command === 'alertmanager') return (await loadProgram(`${programs}alertmanager/${main}`)).alertmanager(rest)
-  if (command === 'tool') return (await loadProgram(`${programs}tool/${main}`)).tool(rest)
-  if (command === 'cluster') return (await loadProgram(`${programs}tool/${main}`)).cluster(rest)
-  if (command === 'amtool') return (await loadProgram(`${programs}amtool/${main}`)).amtool(rest)
-  if (command === 'sim') return (await loadProgram(`${programs}sim/${main}`)).sim(rest)
-  if (command === 'chaos') return (await loadProgram(`${programs}chaos/${main}`)).chaos(rest)
+  if (isServe) return (await load('serve')).serve(command === 'serve' ? rest : [command, ...rest], threads)
+  if (command === 'pushgateway') return (await load('pushgateway')).pushgateway(rest)
+  if (command === 'alertmanager') return (await load('alertmanager')).alertmanager(rest)
+  if (command === 'tool') return (await load('tool')).tool(rest)
+  if (command === 'cluster') return (await load('tool')).cluster(rest)
+  if (command === 'init') return (await load('tool')).init(rest)
+  if (command === 'completion') return (await load('tool')).completion(rest, load)
+  if (command === 'amtool') return (await load('amtool')).amtool(rest)
+  if (command === 'sim') return (await load('sim')).sim(rest)
+  if (command === 'chaos') return (await load('chaos')).chaos(rest)
   if (isHelp) {
     console.log(usage)
     return 0

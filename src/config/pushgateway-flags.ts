@@ -4,7 +4,7 @@ import { parseFlags, printFlag, printFlagHelp, type FlagValues } from './flag-pa
 import { loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from './shared-flags.ts'
 import { bool, flagTable, goDuration, onlyIn, text, texts } from './flag-table.ts'
 
-const pushgatewayFlagTable = flagTable({
+export const pushgatewayFlagTable = flagTable({
   'web.listen-address': texts(':9091', 'Address for pushes, metrics, API and page. May be repeated.'),
   ...webSystemdSocketFlag,
   ...webConfigFileFlag,

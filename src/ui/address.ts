@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { newAddress, newPrometheusAddress, type Serves } from './old-links.ts'
 
 export const serves: Serves = document.documentElement.dataset['serves'] === 'alertmanager' ? 'alertmanager' : 'prometheus'
-const home = serves === 'alertmanager' ? 'notifications' : 'query'
+const home = serves === 'alertmanager' ? 'notifications' : 'overview'
 
 export type Address = Readonly<{ page: string; parameters: URLSearchParams }>
 

@@ -71,6 +71,16 @@ describe.each(shapes)('%s', (_, count) => {
     expect(wrong).toEqual([])
   })
 
+  it('shows the problems of a failed reload only to administrators', async () => {
+    node.write('prometheus.yml', 'globel: {}')
+    node.process.process.signal('SIGHUP')
+    const notice = (name) =>
+      until('the notice', async () =>
+        (await node.process.api('notifications', {}, { headers: bearer(name) })).find(({ text }) => text.includes('reload')),
+      )
+    expect([(await notice('admin')).details, (await notice('read')).details]).toEqual([[expect.stringContaining('yml:1:1')], undefined])
+  })
+
   it('still needs the flag for the admin API', async () => {
     const response = await fetch(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=up`, { method: 'POST', headers: bearer('admin') })
     expect(await response.text()).toContain('admin APIs disabled')

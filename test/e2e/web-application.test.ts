@@ -148,6 +148,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     )
     await checkPages(server.url, [
       ['query', 'Type an expression'],
+      ['overview', 'Next step: get notified'],
       ['query?g0.expr=hostile&g0.tab=graph', '2 series'],
       ['explore', 'metrics'],
       ['explore?metric=hostile', 'avg (hostile)'],
@@ -371,6 +372,35 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.goto(server.url + source.pathname + source.search + source.hash)
     await page.getByText('firing since').waitFor()
     await page.waitForURL(({ pathname, searchParams }) => pathname === '/alert' && !searchParams.has('region'))
+  })
+
+  it('starts browsers on the overview, and shows why a reload has failed until one succeeds', async () => {
+    expect((await fetch(server.url, { redirect: 'manual' })).headers.get('location')).toBe('/query')
+    const files = Object.fromEntries(['rules.yml', 'am.yml'].map((name) => [name, readFileSync(join(home.path, name), 'utf8')]))
+    const reload = async (texts, failures) => {
+      for (const [name, content] of Object.entries(texts)) home.write(name, content)
+      server.process.signal('SIGHUP')
+      await until('the reload', async () => (await server.api('notifications')).length === failures || null)
+    }
+    await reload({ 'rules.yml': 'groups:\n  - name: g\n    rulez: []', 'am.yml': 'global:\n  http_config: hunter2' }, 2)
+    await page.goto(server.url)
+    await page.getByText(/rules\.yml:3:5: .*rulez/).waitFor()
+    await page.getByText(/am\.yml:2:16: .*cannot unmarshal !!str into/).waitFor()
+    expect(new URL(page.url()).pathname).toBe('/overview')
+    await reload(files, 0)
+  })
+
+  it('drafts an alert from a query, and offers it with a unit test', async () => {
+    await page.goto(`${server.url}/query?g0.expr=hostile`)
+    await page.getByRole('link', { name: 'Draft an alert' }).click()
+    await page.getByLabel('Threshold').fill('7.5')
+    await page.getByRole('textbox', { name: 'for', exact: true }).fill('1s')
+    await page.getByRole('button', { name: '1h' }).click()
+    await page.getByRole('button', { name: 'Backtest' }).click()
+    await page.getByText('The value is 8').first().waitFor()
+    expect(await text()).toMatch(/nobody without integrations[^]*expr: hostile > 7.5\n +for: 1s/)
+    await page.getByRole('button', { name: 'Unit test' }).click()
+    await page.getByText('alert_rule_test').waitFor()
   })
 
   it('explains an expression part by part, and finds metrics without one', async () => {

@@ -53,12 +53,13 @@ async function prove({ prometheus, isEmbedded }) {
     response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(lines.join(''))
   })
   const received = []
-  const webhook = await Exporter.start(async (request, response) => {
+  const receive = async (request, response) => {
     const { alerts } = await json(request)
     const count = (wanted) => alerts?.filter(({ status }) => status === wanted).length
     if (request.url === '/secret-path') received.push({ atMs: Date.now(), firing: count('firing'), resolved: count('resolved') })
     response.end('ok')
-  })
+  }
+  const webhook = await Exporter.start((request, response) => void receive(request, response))
   const [address, alertmanager] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
   const config = {
     // With the offset, a rule never runs before the samples of its time have been stored

@@ -115,7 +115,13 @@ async function live(server, storage, random) {
   const alertmanager = new Alertmanager(
     { matcherMode: 'fallback', externalUrl: '', peerTimeoutMs: 0, startDelayMs: 0, sweepIntervalMs: 30 * minuteMs, alertsPerNameMax: 0 },
     {
-      ...{ clock, random, logger, metrics, runtime, peer: lonePeer, events: null },
+      clock,
+      random,
+      logger,
+      metrics,
+      runtime,
+      peer: lonePeer,
+      events: null,
       notificationMetrics: new NotificationMetrics(metrics, false),
       silences: openSilences(clock),
       log: openNotifications(clock),
@@ -127,7 +133,12 @@ async function live(server, storage, random) {
   const relabelling = compileRelabel(alerting.alertRelabelConfigs)
   const handles = []
   const manager = new RuleManager({
-    ...{ runtime, clock, logger, metrics, features, flags: defaultRuleFlags },
+    runtime,
+    clock,
+    logger,
+    metrics,
+    features,
+    flags: defaultRuleFlags,
     query: (expr, ms) =>
       server.source(expr, instantAt(ms), 0).then(
         (found) => vectorsOf(found, ms, 0, 1)[0],

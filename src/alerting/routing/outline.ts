@@ -13,7 +13,7 @@ export function integrationsOf(receiver: ReceiverOutline): (readonly [name: stri
   return sections.map((key) => [key.slice(0, -'_configs'.length), receiver[key]!])
 }
 
-/** @param printed a configuration as any version of Alertmanager prints it, or an outline as JSON. Throws if it is neither. */
+/** @param printed a configuration that any version of Alertmanager has printed, or an outline as JSON. Throws if it is neither. */
 export function routingOutline(printed: string): RoutingOutline {
   const { route, inhibit_rules, time_intervals, mute_time_intervals, receivers } = parse(printed) as RoutingOutline
   const outlineOf = (receiver: ReceiverOutline): ReceiverOutline => ({

@@ -21,7 +21,7 @@ export interface AlertmanagerBackend {
   readonly peer: Peer
   readonly decisions: Pick<Decisions, 'groups'>
   /** Current problems that the web application shows above every page. */
-  readonly notices: ReadonlySet<string>
+  readonly notices: ReadonlyMap<string, readonly string[]>
   /** All unresolved alerts, in no particular order. */
   alerts(): Iterable<Alert>
   /** Sorted as in responses. */

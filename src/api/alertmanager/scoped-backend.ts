@@ -45,7 +45,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     silences: scopedSilences(backend.silences, scope),
     peer: backend.peer,
     decisions: { groups: () => scopedDecisions(backend.decisions.groups(), scope) },
-    notices: new Set(),
+    notices: new Map(),
     alerts: () => [...backend.alerts()].filter(isOwn),
     groups,
     // These labels are made by templates, from all alerts of the group.

@@ -37,7 +37,14 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       path: '/api/promhive/notices',
       right: 'read',
       forTenants: true,
-      handler: () => json(Array.from(backend.notices, (text) => ({ text, active: true }))),
+      handler: ({ caller }) =>
+        json(
+          Array.from(backend.notices, ([text, details]) => ({
+            text,
+            active: true,
+            ...(details.length > 0 && (caller?.may('admin') ?? true) && { details }),
+          })),
+        ),
     },
     {
       methods: ['GET'],

@@ -1,13 +1,15 @@
 // Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries,
 // and the embedded Alertmanager.
+import type { ListedDashboard } from '../../../protocols/http/dashboards.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
+import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelValue } from '../../model/labels.ts'
 import { plainError, success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
-import type { Edge } from './backend.ts'
+import type { ApiBackend, Edge } from './backend.ts'
 import { discoveredCounts } from './discovered-counts.ts'
 import type { KnownQuery } from './query-routes.ts'
 import { timeText } from './time-text.ts'
@@ -15,7 +17,7 @@ import { timeText } from './time-text.ts'
 /** The number of severities that are counted separately; alerts with further ones are counted as if they had none. */
 const severitiesMax = 50
 
-export function applicationRoutes({ backend, options }: Edge): Route[] {
+export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   const { queries, language, alertmanager, cluster, status, rules, targets } = backend
   const own = { api: true, serverOnly: true }
   const routes: Route[] = [
@@ -62,6 +64,14 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
       forTenants: true,
       api: true,
       handler: async ({ form }) => success(await discoveredCounts(targets, form.first('search'))),
+    },
+    {
+      ...own,
+      methods: ['GET'],
+      path: '/api/promhive/dashboards_with_data',
+      right: 'read',
+      forTenants: true,
+      handler: async ({ cancellation }) => success(await dashboardsWithData(backend, clock.nowMs(), cancellation)),
     },
     { methods: ['GET'], path: '/api/promhive/flag_defaults', right: 'read', api: true, handler: () => success(status.flagDefaults()) },
     {
@@ -132,6 +142,19 @@ export function applicationRoutes({ backend, options }: Edge): Route[] {
     )
   }
   return routes
+}
+
+const recentMs = 3_600_000
+/** Metrics that every server has, so that they say nothing about a dashboard. */
+const commonMetrics = /^(up$|ALERTS|scrape_)/
+
+/** The dashboards that show metrics with recent samples, those with the most first; then those that are generated for jobs. */
+async function dashboardsWithData({ series, dashboards }: ApiBackend, nowMs: number, signal: Cancellation): Promise<ListedDashboard[]> {
+  const recent = { matchers: [], startMs: nowMs - recentMs, endMs: nowMs, limit: 0 }
+  const metrics = (await series.labelValues('__name__', recent, signal)).values.filter((name) => !commonMetrics.test(name))
+  if (metrics.length === 0) return []
+  const ofJobs = (await dashboards.list([])).dashboards.filter(({ isOwn, panels }) => isOwn && panels === 0)
+  return [...(await dashboards.list(metrics)).dashboards, ...ofJobs]
 }
 
 const notFound = () => plainError(404, '404 page not found')

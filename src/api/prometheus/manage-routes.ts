@@ -35,7 +35,17 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
     headers: { Location: to },
   })
   return [
-    { methods: get, path: '/', right: 'login', needsReady: false, handler: () => redirect(externalPath + home) },
+    {
+      methods: get,
+      path: '/',
+      right: 'login',
+      needsReady: false,
+      // Browsers get the start page. Other clients, such as health checks, may expect the redirect of Prometheus
+      handler: ({ header }) => {
+        const response = redirect(externalPath + (!options.agent && header('accept').includes('text/html') ? '/overview' : home))
+        return { ...response, headers: { ...response.headers, Vary: 'Accept' } }
+      },
+    },
     {
       methods: get,
       path: '/graph',

@@ -26,12 +26,15 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
       needsReady: false,
       compress: false,
       // Other notifications are for administrators, and may name any tenant's series.
-      handler: ({ scope }) =>
+      handler: ({ scope, caller }) =>
         success(
           notifications
             .list()
             .filter(({ text }) => scope === null || text === notices.starting || text === notices.stopping)
-            .map(notificationData),
+            .map((one) => ({
+              ...notificationData(one),
+              ...(one.details.length > 0 && (caller?.may('admin') ?? true) && { details: one.details }),
+            })),
         ),
     },
     {

@@ -11,7 +11,8 @@ export const notices = {
     `To store them once, set --web.remote-write-receiver.replica-label=${label}`,
 } as const
 
-export type Notification = Readonly<{ text: string; dateMs: number; active: boolean }>
+/** `details`: lines that only administrators see. */
+export type Notification = Readonly<{ text: string; dateMs: number; active: boolean; details: readonly string[] }>
 
 export class Notifications {
   readonly #nowMs: () => number
@@ -31,8 +32,8 @@ export class Notifications {
   }
 
   /** Adds a notification, or updates the date of an existing one. */
-  add(text: string): void {
-    const notification = { text, dateMs: this.#nowMs(), active: true }
+  add(text: string, details: readonly string[] = []): void {
+    const notification = { text, dateMs: this.#nowMs(), active: true, details }
     const at = this.#list.findIndex((known) => known.text === text)
     if (at < 0) this.#list.push(notification)
     else this.#list[at] = notification

@@ -54,6 +54,9 @@ export async function amtool(argv: readonly string[]): Promise<number> {
   }
 }
 
+/** For `promhive completion`. */
+export const commandLine = (): Command => commands(toolIo(), () => {})
+
 type GlobalFlags = Readonly<{ 'alertmanager.url': string; output: Format; timeout: number; 'http.config.file': string; 'date.format': string; versionCheck: boolean; verbose: boolean; enableFeature: string }> // prettier-ignore
 
 function sessionOf(flags: GlobalFlags, io: ToolIo): Session {

@@ -5,6 +5,7 @@ import type { ReceiverDependencies } from '../../alerting/receivers/dependencies
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
+import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf, zeroMoment } from '../../model/moment.ts'
 import { configurationOf } from './configuration.ts'
@@ -23,6 +24,8 @@ export type ReceiverTest = Readonly<{
   timeoutMs: number
 }>
 
+type TestSession = Pick<Session, 'io' | 'mode' | 'nowMs'>
+
 /** @returns whether all integrations have accepted the notification. */
 export async function testReceiver(
   name: string,
@@ -33,7 +36,18 @@ export async function testReceiver(
 ): Promise<boolean> {
   if (test.configFile === '')
     throw new PromhiveError('BAD_REQUEST', '--config.file is required, because servers do not reveal their passwords')
-  const config = await configurationOf(test.configFile, { ...session, hasServer: false })
+  return sendTest(await configurationOf(test.configFile, { ...session, hasServer: false }), name, words, test, session, deps)
+}
+
+/** Like `testReceiver`, for a configuration that is in no file. */
+export async function sendTest(
+  config: AlertmanagerConfig,
+  name: string,
+  words: readonly string[],
+  test: Omit<ReceiverTest, 'configFile'>,
+  session: TestSession,
+  deps: Omit<ReceiverDependencies, 'templates' | 'logger'>,
+): Promise<boolean> {
   const opened = templatesOf(config.templates, session.io, deps.clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   const options = receiverNamed(config.receivers, name)
@@ -55,7 +69,7 @@ async function sendOnce(
   notification: Notification,
   timeoutMs: number,
   { clock }: Pick<ReceiverDependencies, 'clock'>,
-  { io }: Session,
+  { io }: TestSession,
 ): Promise<boolean> {
   const signal = new Cancel()
   const timer = clock.after(timeoutMs, () => signal.cancel())
@@ -67,7 +81,12 @@ async function sendOnce(
   return result.kind === 'sent'
 }
 
-function notificationOf(receiver: string, words: readonly string[], test: ReceiverTest, session: Session): Notification {
+function notificationOf(
+  receiver: string,
+  words: readonly string[],
+  test: Omit<ReceiverTest, 'configFile'>,
+  session: TestSession,
+): Notification {
   const nowMs = session.nowMs()
   const labels = labelsFromObject({ alertname: 'TestNotification', ...pairsOf(words, session.mode, 'labels') })
   const annotations = {

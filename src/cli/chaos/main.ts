@@ -35,8 +35,8 @@ const collect =
   <T>(read: (text: string) => T) =>
   (text: string, before: readonly T[]): T[] => [...before, read(text)]
 
-function parse(argv: readonly string[]): { names: readonly string[]; options: Options } {
-  const program = new Command('promhive chaos')
+export function commandLine(): Command {
+  return new Command('promhive chaos')
     .description(
       'Starts test hives on this machine, injects faults, and reports the results. All files are in a temporary directory, and all programs listen on loopback; other programs are not affected.',
     )
@@ -55,7 +55,10 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
     .option('--keep', 'keep logs and data of failed scenarios')
     .exitOverride()
     .showHelpAfterError('Try --help.')
-    .parse(argv, { from: 'user' })
+}
+
+function parse(argv: readonly string[]): { names: readonly string[]; options: Options } {
+  const program = commandLine().parse(argv, { from: 'user' })
   for (const name of program.args)
     if (!scenarios.some((scenario) => scenario.name === name))
       program.error(`error: there is no scenario ${JSON.stringify(name)}: see --list`)

@@ -44,8 +44,8 @@ function scriptFile(path: string): Options['script'] {
   }
 }
 
-function parse(argv: readonly string[]): Options {
-  const program = new Command('promhive sim')
+export function commandLine(): Command {
+  return new Command('promhive sim')
     .description(
       'Simulates hives of three nodes and two Alertmanagers in virtual time. They run the code of the server; the seed determines the faults. Nothing outside this process is affected.',
     )
@@ -65,13 +65,16 @@ function parse(argv: readonly string[]): Options {
     .allowExcessArguments(false)
     .exitOverride()
     .showHelpAfterError('Try --help.')
+}
+
+function parse(argv: readonly string[]): Options {
   return {
     events: false,
     shrink: false,
     natsAway: false,
     sending: false,
     large: false,
-    ...program.parse(argv, { from: 'user' }).opts<Partial<Options>>(),
+    ...commandLine().parse(argv, { from: 'user' }).opts<Partial<Options>>(),
   } as Options
 }
 

@@ -148,7 +148,10 @@ async function routingOf(
   const client = http.client(options)
   try {
     const request = { timeoutMs: statusTimeoutMs, headers: isEmbedded ? server.headers : {} }
-    return { ...(await runningRoutes(`${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`, client, request)), origin }
+    return {
+      ...(await runningRoutes(`${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`, client, request)),
+      origin,
+    }
   } catch (thrown) {
     if (isEmbedded) return 'give --alertmanager.config.file or --alertmanager.url'
     throw new PromhiveError('UNAVAILABLE', `cannot read the routes of ${origin}: ${messageOf(thrown)}`, {}, thrown)

@@ -36,6 +36,31 @@ export function cluster(argv: readonly string[]): Promise<number> {
   return run(clusterCommands, argv)
 }
 
+/** Runs a command line of `promhive init`. */
+export async function init(argv: readonly string[]): Promise<number> {
+  return run((await import('../init/command.ts')).initCommand, argv)
+}
+
+/** Runs a command line of `promhive completion`. @param load loads a program that is built separately. */
+export async function completion(
+  argv: readonly string[],
+  load: (name: string) => Promise<{ commandLine: () => Command }>,
+): Promise<number> {
+  const [{ completionCommand }, { initCommand }] = await Promise.all([import('../completion/command.ts'), import('../init/command.ts')])
+  return run(
+    (io, ended) =>
+      completionCommand(io, async () => ({
+        init: initCommand(io, ended),
+        tool: commands(io, ended),
+        cluster: clusterCommands(io, ended),
+        amtool: (await load('amtool')).commandLine(),
+        sim: (await load('sim')).commandLine(),
+        chaos: (await load('chaos')).commandLine(),
+      })),
+    argv,
+  )
+}
+
 async function run(make: (io: ToolIo, ended: (code: number) => void) => Command, argv: readonly string[]): Promise<number> {
   const io = toolIo()
   let exitCode: number = exitCodes.success

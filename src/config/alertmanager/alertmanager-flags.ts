@@ -7,7 +7,7 @@ import { loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFl
 import { bool, flagTable, float, goDuration, int, text, texts, words } from '../flag-table.ts'
 import { alertmanagerLimitFlags } from './limit-flags.ts'
 
-const alertmanagerFlagTable = flagTable({
+export const alertmanagerFlagTable = flagTable({
   'config.file': text('alertmanager.yml', 'Configuration file to load.'),
   'storage.path': text('data/', 'Directory of silences and the notification log.'),
   'data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),

@@ -7,7 +7,7 @@ export function alertmanagerBackend(
   alertmanager: Alertmanager,
   clock: Clock,
   reload: () => Promise<void>,
-  notices: ReadonlySet<string> = new Set(),
+  notices: AlertmanagerBackend['notices'] = new Map(),
 ): AlertmanagerBackend {
   return {
     matcherMode: alertmanager.options.matcherMode,

@@ -42,6 +42,7 @@ import { nodeConfigFiles } from '../prometheus/config-files.ts'
 import { processMetrics } from '../prometheus/process-metrics.ts'
 import { profilesBackend } from '../prometheus/profiles.ts'
 import { webFiles } from '../../config/node/web-files.ts'
+import { reloadProblems } from '../reload-problems.ts'
 import { openTracing } from '../tracing.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
@@ -54,6 +55,8 @@ import type { Notices } from './storage-problems.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
+
+const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
 
 /** The version of Alertmanager whose API this is. amtool, karma and others use it to decide which requests are possible. */
 const apiVersionInfo = { ...buildInfo, version: alertmanagerVersion, buildUser: `promhive ${buildInfo.version}` }
@@ -74,7 +77,13 @@ export class AlertmanagerServer {
   readonly #reload: ReturnType<typeof reloadMetrics>
   /** The configuration at the start. */
   readonly #first: AlertmanagerConfig
-  readonly #notices = new Set<string>()
+  /** The texts of the current notices, with their details. */
+  readonly #shown = new Map<string, readonly string[]>()
+  #hostNotices: Notices | undefined
+  readonly #notices: Notices = {
+    add: (text, details = []) => (this.#shown.set(text, details), this.#hostNotices?.add(text, details)),
+    remove: (text) => (this.#shown.delete(text), this.#hostNotices?.remove(text)),
+  }
   #open: OpenAlertmanager | null = null
   #api: Api | null = null
   #reads: ReadonlyMap<string, Handler> = new Map()
@@ -108,6 +117,7 @@ export class AlertmanagerServer {
    * @param hostNotices those of the server that contains this Alertmanager
    */
   async start(hostNotices?: Notices): Promise<void> {
+    this.#hostNotices = hostNotices
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
@@ -122,10 +132,7 @@ export class AlertmanagerServer {
       sockets: nodeSockets(),
       logger,
       metrics,
-      notices: {
-        add: (text) => (this.#notices.add(text), hostNotices?.add(text)),
-        remove: (text) => (this.#notices.delete(text), hostNotices?.remove(text)),
-      },
+      notices: this.#notices,
       receivers: {
         http: tracedHttp(this.#http, this.#tracing),
         mail: nodeMail(),
@@ -145,7 +152,7 @@ export class AlertmanagerServer {
     const { alertmanager, runtime } = this.#open
     await this.#applied(config)
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
-    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#notices)
+    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shown)
     this.#reads = alertmanagerReads(backend, clock)
     const profiles = profilesBackend({
       profiler: nodeProfiler({ threads: () => [] }, logger),
@@ -223,9 +230,11 @@ export class AlertmanagerServer {
       const config = this.#load()
       this.#open.alertmanager.apply(config)
       await this.#applied(config)
+      this.#notices.remove(reloadFailed)
       this.#logger.info({ file }, 'Completed loading of configuration file')
     } catch (thrown) {
       this.#reload.successful.set(0)
+      if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown))
       this.#logger.error({ file, err: messageOf(thrown) }, 'Loading configuration file failed')
       throw thrown
     }

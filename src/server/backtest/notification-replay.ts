@@ -56,7 +56,9 @@ export async function replayNotifications(replay: NotificationReplay, allowance:
   })
   const ownKeys = new Set(own.map(labelsKey))
   const first: BacktestNotification[] = []
-  const receivers = new Map((routing.receivers ?? routing.config.receivers).map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)]))
+  const receivers = new Map(
+    (routing.receivers ?? routing.config.receivers).map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)]),
+  )
   const alertmanager = openAlertmanager(routing, receivers, clock)
   const due = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
   for (let from = 0, to = 0; from < due.length; from = to) {
@@ -88,40 +90,39 @@ function countingReceivers(
   ownKeys: ReadonlySet<string>,
   first: BacktestNotification[],
 ): CountingReceiver[] {
-  return integrationsOf(options).flatMap(([integration, entries]) => entries.map(
-      ({ send_resolved }, index): CountingReceiver => {
-        const counts = { integration: `${integration}[${index}]`, notifications: 0, resolved: 0 }
-        const count = ({ alerts, nowMs: atMs, receiver, reason, groupLabels }: Notification): void => {
-          const firing = alerts.filter(({ status }) => status === 'firing').length
-          counts.notifications++
-          if (firing === 0) counts.resolved++
-          if (first.length >= listedMax) return
-          const resolved = alerts.length - firing
-          first.push({
-            atMs,
-            receiver,
-            integration: counts.integration,
-            reason,
-            groupLabels: labelsToObject(groupLabels),
-            firing,
-            resolved,
-          })
-        }
-        return {
-          integration,
-          index,
-          sendResolved: send_resolved,
-          counts,
-          async send(notification) {
-            if (notification.alerts.some(({ labels }) => ownKeys.has(labelsKey(labels)))) count(notification)
-            // A real notification ends after its flush, which decides at which later flush `repeat_interval` is over
-            await clock.sleep(1)
-            return { kind: 'sent' }
-          },
-          close: () => Promise.resolve(),
-        }
-      },
-    ),
+  return integrationsOf(options).flatMap(([integration, entries]) =>
+    entries.map(({ send_resolved }, index): CountingReceiver => {
+      const counts = { integration: `${integration}[${index}]`, notifications: 0, resolved: 0 }
+      const count = ({ alerts, nowMs: atMs, receiver, reason, groupLabels }: Notification): void => {
+        const firing = alerts.filter(({ status }) => status === 'firing').length
+        counts.notifications++
+        if (firing === 0) counts.resolved++
+        if (first.length >= listedMax) return
+        const resolved = alerts.length - firing
+        first.push({
+          atMs,
+          receiver,
+          integration: counts.integration,
+          reason,
+          groupLabels: labelsToObject(groupLabels),
+          firing,
+          resolved,
+        })
+      }
+      return {
+        integration,
+        index,
+        sendResolved: send_resolved,
+        counts,
+        async send(notification) {
+          if (notification.alerts.some(({ labels }) => ownKeys.has(labelsKey(labels)))) count(notification)
+          // A real notification ends after its flush, which decides at which later flush `repeat_interval` is over
+          await clock.sleep(1)
+          return { kind: 'sent' }
+        },
+        close: () => Promise.resolve(),
+      }
+    }),
   )
 }
 

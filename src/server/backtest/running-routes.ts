@@ -16,7 +16,10 @@ export async function runningRoutes(
   const { status, body } = await client.request({ ...options, method: 'GET', url, bodyBytesMax: statusBytesMax })
   if (status !== 200) throw new Error(`it responds with status ${status}`)
   const { receivers, ...sections } = outlineOf(decodeJsonText(body))
-  const { config, problems } = parseAlertmanagerConfig(JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) }), '')
+  const { config, problems } = parseAlertmanagerConfig(
+    JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) }),
+    '',
+  )
   if (config === null) throw new Error(`${problems[0]!.path}: ${problems[0]!.message}`)
   return { config, receivers }
 }

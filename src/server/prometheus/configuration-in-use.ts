@@ -9,6 +9,7 @@ import { noteWork } from '../../base/work.ts'
 import { notices, type Notifications } from '../../api/prometheus/notifications.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
+import { reloadProblems } from '../reload-problems.ts'
 import { checksumOf, type Loaded } from './configuration.ts'
 import type { FollowedMonitors } from './monitors.ts'
 
@@ -153,7 +154,7 @@ export class ConfigurationInUse {
       logger.info({ filename: file, totalDuration }, 'Completed loading of configuration file')
     } catch (thrown) {
       this.#reloadSuccessful.set(0)
-      notifications.add(notices.reloadFailed)
+      notifications.add(notices.reloadFailed, reloadProblems(thrown))
       logger.error({ err: messageOf(thrown) }, 'Error reloading config')
       throw thrown
     }

@@ -79,7 +79,9 @@ export default function AlertsPage() {
               <State of="good">Nothing is firing.</State> {rules.length} alerting rules are evaluated.
             </>
           ) : (
-            'There are no alerting rules. Configure rule_files in prometheus.yml.'
+            <>
+              There are no alerting rules. <a href="draft">Draft one</a>, and add it to rule_files in prometheus.yml.
+            </>
           )}
         </p>
       )}

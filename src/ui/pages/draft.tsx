@@ -1,5 +1,5 @@
 // /draft?expr=…: drafts an alerting rule, and shows what it would have done in the past. Nothing is stored: the URL contains the rule.
-import { useMemo, useState } from 'preact/hooks'
+import { useMemo, useRef, useState } from 'preact/hooks'
 import type { Backtest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
@@ -35,15 +35,17 @@ export default function DraftPage() {
     const endMs = end > 0 ? end * 1000 : Math.floor(nowMs() / 1000) * 1000
     return { startMs: endMs - (readDuration(last) ?? dayMs), endMs }
   }, [search, runs])
-  const show = (next: DraftRule, time: Readonly<Record<string, string>>): void => {
+  // The form keeps its state and focus while this page changes the URL, and begins anew if something else does, such as the back button
+  const form = useRef({ search, generation: 0 })
+  const ownSearch = useRef('')
+  if (form.current.search !== search) form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
+  const show = (next: URLSearchParams, time: Readonly<{ last: string; end?: number }>): void => {
+    next.set('last', time.last)
+    if (time.end !== undefined && time.end > 0) next.set('end', String(time.end))
+    else next.delete('end')
+    ownSearch.current = next.toString()
     setRuns(runs + 1)
-    go(
-      'draft',
-      new URLSearchParams([
-        ...(next === rule ? [...parameters].filter(([name]) => name !== 'last' && name !== 'end') : draftParameters(next)),
-        ...Object.entries(time),
-      ]),
-    )
+    go('draft', next)
   }
   return (
     <>
@@ -51,20 +53,27 @@ export default function DraftPage() {
         <h1>Draft an alert</h1>
         <span class="tabs push" role="group" aria-label="Time of the backtest">
           {ranges.map((one) => (
-            <Button key={one} aria-pressed={last === one && !(end > 0)} onClick={() => show(rule, { last: one })}>
+            <Button
+              key={one}
+              aria-pressed={last === one && !(end > 0)}
+              onClick={() => show(new URLSearchParams(parameters), { last: one })}
+            >
               {one}
             </Button>
           ))}
         </span>
       </div>
       <Draft
-        key={rule.expr}
+        key={form.current.generation}
         rule={rule}
         isSubmitted={parameters.has('for')}
         range={range}
-        submit={(next) => show(next, { last, ...(end > 0 && { end: String(end) }) })}
+        submit={(next) => show(draftParameters(next), { last, end })}
         zoom={(startMs, endMs) =>
-          show(rule, { last: `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`, end: String(Math.round(endMs / 1000)) })
+          show(new URLSearchParams(parameters), {
+            last: `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`,
+            end: Math.round(endMs / 1000),
+          })
         }
       />
     </>
@@ -83,17 +92,21 @@ type DraftProps = Readonly<{
 function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
   const isEmpty = rule.expr.trim() === ''
   const parts = useApi<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
-  const isParsed = parts.answer !== null
+  const isParsed = !isEmpty && parts.answer !== null && parts.problem === ''
   const comparison = parts.answer?.data.comparison ?? null
   const isCondition = isParsed && (isSubmitted || comparison !== null)
   const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
   const backtest = useApi<Backtest>(isCondition ? 'api/promhive/backtest' : '', { rules: ruleFile(rule), ...times })
   const result = isCondition && !backtest.isLoading && backtest.problem === '' ? backtest.answer?.data : undefined
   const found = result?.rules[0]
+  const failures = found?.failures ?? null
   const firings = useMemo(() => (found === undefined ? [] : firingsOf(found)), [found])
   const query = comparison?.text ?? rule.expr
   const unit = useUnit(isParsed ? [query] : [])
-  if (!isEmpty && !isParsed && parts.problem === '') return <Problem text="" waits />
+  // The form divides the expression only when it appears
+  const hasForm = useRef(false)
+  hasForm.current ||= isEmpty || isParsed || parts.problem !== ''
+  if (!hasForm.current) return <Problem text="" waits />
   const status = !isCondition
     ? 'Choose a threshold, and press Backtest to see when the alert would have fired. Nothing is saved or sent.'
     : found !== undefined
@@ -103,7 +116,7 @@ function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
         : ''
   return (
     <>
-      <DraftForm key={ruleFile(rule)} rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} />
+      <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} />
       <Problem text={parts.problem} />
       {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, found, unit, zoom }} />}
       <p class="hint" role="status">
@@ -113,9 +126,9 @@ function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
       {isCondition && !backtest.isLoading && (
         <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />
       )}
-      {found?.failures != null && (
+      {failures !== null && (
         <Problem
-          text={`${countText(found.failures.count)} evaluations would have failed, first ${clockText(found.failures.firstAtMs)}: ${found.failures.message}`}
+          text={`${countText(failures.count)} evaluations would have failed, first ${clockText(failures.firstAtMs)}: ${failures.message}`}
         />
       )}
       {result?.warnings.map((text) => (

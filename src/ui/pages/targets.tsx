@@ -3,11 +3,13 @@
 import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { useState } from 'preact/hooks'
 import { useChoices, useParameter } from '../address.ts'
+import { isTenant } from '../caller.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { Button, Chips, Filter, Labels, Problem, State } from '../parts/elements.tsx'
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { agoText, countText, durationText } from '../text.ts'
+import { AddTarget } from './parts/add-target.tsx'
 
 type Pool = TargetsOverview['pools'][number]
 
@@ -41,11 +43,7 @@ export default function TargetsPage() {
         )}
       </div>
       <Problem text={problem} waits={answer === null} />
-      {answer !== null && pools.length === 0 && (
-        <p class="empty">
-          {isFiltered ? 'No target fits the filter.' : 'No targets were found. Configure scrape_configs in prometheus.yml.'}
-        </p>
-      )}
+      {answer !== null && pools.length === 0 && <p class="empty">{isFiltered ? 'No target fits the filter.' : 'No targets were found.'}</p>}
       {reasons.length > 0 && (
         <ul class="reasons">
           {reasons.map(({ reason, count }) => (
@@ -68,6 +66,7 @@ export default function TargetsPage() {
         />
       ))}
       {pools.length > 500 && <p class="hint">{pools.length - 500} more pools: filter to see them.</p>}
+      {answer !== null && !isFiltered && !isTenant && <AddTarget isOpen={counts.up + counts.down + counts.unknown <= 1} />}
     </>
   )
 }

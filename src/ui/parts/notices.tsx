@@ -3,7 +3,7 @@ import { useEffect } from 'preact/hooks'
 import { useApi } from '../load.ts'
 import { setOutage } from '../outage.ts'
 
-type Notice = Readonly<{ text: string; active: boolean }>
+type Notice = Readonly<{ text: string; active: boolean; details?: readonly string[] }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
 export function Notices({ path }: Readonly<{ path: string }>) {
@@ -16,10 +16,16 @@ export function Notices({ path }: Readonly<{ path: string }>) {
       {/* the page below may say it, too */}
       {problem !== '' && <p class="notice outage">{problem}</p>}
       {problem === '' &&
-        notices.map(({ text }) => (
-          <p key={text} class="notice">
+        notices.map(({ text, details }) => (
+          <div key={text} class="notice">
             {text}
-          </p>
+            {details !== undefined && (
+              <>
+                {' '}
+                The previous configuration stays in use.<pre>{details.join('\n')}</pre>
+              </>
+            )}
+          </div>
         ))}
       {isStarting && <Progress />}
     </div>

@@ -10,6 +10,7 @@ import { Button, Choice } from './elements.tsx'
 export const keys: readonly (readonly [keys: string, what: string])[] = [
   ['Ctrl K', 'go to a page, a query, an alert or a metric'],
   ['/', 'type into the filter, or the expression'],
+  ['g o', 'overview'],
   ['g q', 'query'],
   ['g e', 'explore'],
   ['g a', 'alerts'],

@@ -52,7 +52,13 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
       `--alertmanager.web.config.file=${join(home.path, 'web.yml')}`,
       `--pushgateway.web.listen-address=${pushgateway}`,
     )
-    nodes[i] = { process: server, server: server.url, alertmanager: `http://${alertmanager}`, pushgateway: `http://${pushgateway}` }
+    nodes[i] = {
+      process: server,
+      write: (name, text) => home.write(name, text),
+      server: server.url,
+      alertmanager: `http://${alertmanager}`,
+      pushgateway: `http://${pushgateway}`,
+    }
     await until('the Pushgateway listens', async () => (await fetch(`http://${pushgateway}/-/ready`)).ok || null)
   }
   const stop = async () => {

@@ -9,7 +9,8 @@ program.command('alert')
 
 it.each([
   [['a'], 'alert'],
-  [['silence', ''], 'add --output'],
+  [['silence', ''], 'add'],
+  [['silence', '-'], '--output'],
   [['--output', 'json', 'silence', 'add', '--c'], '--comment'],
 ])('bash completes %j', (words, expected) => {
   const script = `${generated(program, ['--completion-script-bash'])!}

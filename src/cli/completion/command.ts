@@ -1,0 +1,28 @@
+// `promhive completion`: prints a script that completes all commands of promhive.
+import { Argument, Command } from 'commander'
+import { alertmanagerFlagTable } from '../../config/alertmanager/alertmanager-flags.ts'
+import { pushgatewayFlagTable } from '../../config/pushgateway-flags.ts'
+import { serveFlagTable } from '../../config/serve-flags.ts'
+import type { ToolIo } from '../tool/tool-io.ts'
+import { completionScript, shells, treeOfCommand, treeOfTable } from './script.ts'
+
+/** @param others returns the command lines of all commands that are not servers, by name. */
+export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Record<string, Command>>>): Command {
+  return new Command('promhive completion')
+    .description('Prints a script that completes commands and flags. In ~/.bashrc: eval "$(promhive completion bash)"')
+    .addArgument(new Argument('<shell>').choices(shells))
+    .exitOverride()
+    .showHelpAfterError('Try --help.')
+    .action(async (shell: (typeof shells)[number]) => {
+      const serve = treeOfTable(serveFlagTable)
+      const commands = {
+        serve,
+        alertmanager: treeOfTable(alertmanagerFlagTable),
+        pushgateway: treeOfTable(pushgatewayFlagTable),
+        ...Object.fromEntries(Object.entries(await others()).map(([name, command]) => [name, treeOfCommand(command)])),
+        completion: { flags: [], commands: Object.fromEntries(shells.map((name) => [name, { flags: [], commands: {} }])) },
+      }
+      // Without a command, promhive serves
+      io.write(completionScript(shell, { command: 'promhive', function: '_promhive' }, { flags: serve.flags, commands }))
+    })
+}

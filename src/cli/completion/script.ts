@@ -1,0 +1,71 @@
+// Scripts that complete commands, flags and their values in Bash and Zsh. Everything else is completed as a file name.
+import type { Command } from 'commander'
+import type { FlagSpec } from '../../config/flag-parser.ts'
+
+/** `name` includes the dashes. `values`: the allowed ones, if they are a list. */
+export type Flag = Readonly<{ name: string; values?: readonly string[] | undefined }>
+export type CommandTree = Readonly<{ flags: readonly Flag[]; commands: Readonly<Record<string, CommandTree>> }>
+
+/** Subcommands also accept the flags of their parents. */
+export function treeOfCommand(command: Command, inherited: readonly Flag[] = []): CommandTree {
+  const own = command.options.filter(({ hidden }) => !hidden).map(({ long, argChoices }) => ({ name: long!, values: argChoices }))
+  const flags = [...inherited, ...own]
+  return { flags, commands: Object.fromEntries(command.commands.map((child) => [child.name(), treeOfCommand(child, flags)])) }
+}
+
+export function treeOfTable(table: readonly FlagSpec[]): CommandTree {
+  return { flags: table.filter(({ hidden }) => hidden !== true).map(({ name, values }) => ({ name: `--${name}`, values })), commands: {} }
+}
+
+export const shells = ['bash', 'zsh'] as const
+
+function levelsOf(tree: CommandTree, path = ''): (readonly [path: string, tree: CommandTree])[] {
+  return [[path, tree], ...Object.entries(tree.commands).flatMap(([name, child]) => levelsOf(child, `${path}/${name}`))]
+}
+
+/** @param name the command to complete, and the name of the shell function that does so. */
+export function completionScript(
+  shell: (typeof shells)[number],
+  name: Readonly<Record<'command' | 'function', string>>,
+  tree: CommandTree,
+): string {
+  const levels = levelsOf(tree)
+  const wordCases = levels.map(
+    ([path, { commands, flags }]) =>
+      `    "${path}") verbs="${Object.keys(commands).join(' ')}" flags="${flags.map((flag) => flag.name).join(' ')}" ;;`,
+  )
+  const valueCases = levels.flatMap(([path, { flags }]) =>
+    flags.flatMap((flag) => (flag.values === undefined ? [] : [`    "${path} ${flag.name}") choices="${flag.values.join(' ')}" ;;`])),
+  )
+  const script = `${name.function}() {
+  local level="" word verbs="" flags="" choices="" prefix=""
+  local current="\${COMP_WORDS[COMP_CWORD]}" flag="\${COMP_WORDS[COMP_CWORD-1]}"
+  for word in "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
+    case "$level/$word" in
+      ${levels.slice(1).map(([path]) => path).join('|')}) level="$level/$word" ;;
+    esac
+  done
+  # Bash splits --flag=value into three words, and Zsh does not
+  case "$current" in
+    "=") current="" ;;
+    --*=*) flag="\${current%%=*}" prefix="\${current%%=*}=" current="\${current#*=}" ;;
+    *) [ "$flag" = "=" ] && flag="\${COMP_WORDS[COMP_CWORD-2]}" ;;
+  esac
+  case "$level" in
+${wordCases.join('\n')}
+  esac
+  case "$level $flag" in
+${valueCases.join('\n')}
+  esac
+  if [ -z "$choices" ] && [ -z "$prefix" ] && [ "\${COMP_WORDS[COMP_CWORD]}" != "=" ] && [ "\${COMP_WORDS[COMP_CWORD-1]}" != "=" ]; then
+    case "$current" in
+      -*) choices="$flags" ;;
+      *) choices="$verbs" ;;
+    esac
+  fi
+  COMPREPLY=($(compgen -P "$prefix" -W "$choices" -- "$current"))
+}
+complete -o default -F ${name.function} ${name.command}
+` // prettier-ignore
+  return shell === 'bash' ? script : `autoload -U +X bashcompinit && bashcompinit\n${script}`
+}

@@ -1,0 +1,74 @@
+// Where notifications go: read from the flags of `promhive init`, or asked for.
+import { resolve } from 'node:path'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Dialog } from './dialog.ts'
+
+/** An entry of a receiver, such as one of `slack_configs`. */
+export type Destination = Readonly<{ integration: string; options: Readonly<Record<string, string | boolean>> }>
+
+/** Services that need a single value. `flag` is also the name in the dialog; `key` is the option that gets the value. */
+export const services = [
+  { flag: 'slack', value: 'url', integration: 'slack', key: 'api_url', what: 'URL of an incoming webhook of Slack' },
+  { flag: 'discord', value: 'url', integration: 'discord', key: 'webhook_url', what: 'URL of a webhook of Discord' },
+  { flag: 'teams', value: 'url', integration: 'msteamsv2', key: 'webhook_url', what: 'URL of a workflow of Microsoft Teams' },
+  { flag: 'pagerduty', value: 'key', integration: 'pagerduty', key: 'routing_key', what: "integration key of PagerDuty's Events API v2" },
+  { flag: 'webhook', value: 'url', integration: 'webhook', key: 'url', what: 'URL that gets notifications as JSON' },
+] as const
+
+export type DestinationFlags = Readonly<
+  Partial<Record<(typeof services)[number]['flag'] | 'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from', string>>
+>
+
+type Mail = Readonly<{ to: string; server: string; user: string; from: string }>
+
+const defaultMailServer = 'localhost:25'
+
+function mailTo({ to, server, user, from }: Mail, password: Destination['options']): Destination {
+  const smarthost = /:\d+$/.test(server) ? server : `${server}:587`
+  // A mail server on this machine rarely has a valid certificate, and the connection does not leave the machine
+  const isLocal = /^(localhost|127\.0\.0\.1|\[::1\]):/.test(smarthost)
+  const sender = from || (user.includes('@') ? user : to.split(',')[0]!.trim())
+  const options = {
+    to,
+    from: sender,
+    smarthost,
+    ...(user !== '' && { auth_username: user, ...password }),
+    ...(isLocal && { require_tls: false }),
+  }
+  return { integration: 'email', options }
+}
+
+export function destinationsOf(flags: DestinationFlags): Destination[] {
+  const found = services.flatMap(({ flag, integration, key }): Destination[] => {
+    const value = flags[flag]
+    return value === undefined ? [] : [{ integration, options: { [key]: value.trim() } }]
+  })
+  const { email: to, 'smtp.server': server, 'smtp.user': user, 'smtp.passwordFile': passwordFile, 'smtp.from': from } = flags
+  if (to === undefined) {
+    if ((server ?? user ?? passwordFile ?? from) !== undefined) throw new PromhiveError('BAD_REQUEST', 'the flags --smtp.* require --email')
+    return found
+  }
+  if ((user === undefined) !== (passwordFile === undefined))
+    throw new PromhiveError('BAD_REQUEST', '--smtp.user and --smtp.password-file require each other')
+  const mail = { to, server: server ?? defaultMailServer, user: user ?? '', from: from ?? '' }
+  return [mailTo(mail, { auth_password_file: resolve(passwordFile ?? '') }), ...found]
+}
+
+export async function askForDestinations(dialog: Dialog): Promise<Destination[]> {
+  const names = ['email', ...services.map(({ flag }) => flag), 'nowhere']
+  let name = ''
+  while (!names.includes(name))
+    name = (await dialog.ask(`Where should notifications go? (${names.join(', ')})`)).toLowerCase().replace('e-mail', 'email')
+  if (name === 'nowhere') return []
+  const service = services.find(({ flag }) => flag === name)
+  if (service !== undefined) {
+    const value = await dialog.ask(service.what[0]!.toUpperCase() + service.what.slice(1))
+    return [{ integration: service.integration, options: { [service.key]: value } }]
+  }
+  const to = await dialog.ask('To which address')
+  const server = await dialog.ask('SMTP server', defaultMailServer)
+  const user = await dialog.ask('User of the SMTP server, if it needs one', '')
+  const password = user === '' ? '' : await dialog.askSecret('Password')
+  const from = await dialog.ask('Sender', user.includes('@') ? user : to.split(',')[0]!.trim())
+  return [mailTo({ to, server, user, from }, { auth_password: password })]
+}

@@ -1,0 +1,69 @@
+// Finds exporters on this machine. Only loopback is probed, and an exporter is recognized by its metrics, not by its port.
+import { decodeJsonText } from '../../base/text-file.ts'
+import { defaultHttpClientOptions } from '../../model/http-options.ts'
+import type { Http } from '../../ports/http.ts'
+
+/** `prefix`: that of the exporter's own metrics. `upMetric` is 0 while the exporter cannot reach the program that it watches. */
+type KnownExporter = Readonly<{ job: string; port: number; prefix: string; upMetric?: string }>
+
+export const nodeExporterPort = 9100
+
+/** The first match counts, so exporters that pass on the metrics of others come first. */
+const known: readonly KnownExporter[] = [
+  { job: 'pushgateway', port: 9091, prefix: 'pushgateway_' },
+  { job: 'node', port: nodeExporterPort, prefix: 'node_' },
+  { job: 'windows', port: 9182, prefix: 'windows_' },
+  { job: 'cadvisor', port: 8080, prefix: 'cadvisor_' },
+  { job: 'docker', port: 9323, prefix: 'engine_daemon_' },
+  { job: 'process', port: 9256, prefix: 'namedprocess_' },
+  { job: 'smartctl', port: 9633, prefix: 'smartctl_' },
+  { job: 'dcgm', port: 9400, prefix: 'DCGM_' },
+  { job: 'postgres', port: 9187, prefix: 'pg_', upMetric: 'pg_up' },
+  { job: 'mysql', port: 9104, prefix: 'mysql_', upMetric: 'mysql_up' },
+  { job: 'redis', port: 9121, prefix: 'redis_', upMetric: 'redis_up' },
+  { job: 'mongodb', port: 9216, prefix: 'mongodb_', upMetric: 'mongodb_up' },
+  { job: 'memcached', port: 9150, prefix: 'memcached_', upMetric: 'memcached_up' },
+  { job: 'elasticsearch', port: 9114, prefix: 'elasticsearch_' },
+  { job: 'rabbitmq', port: 15692, prefix: 'rabbitmq_' },
+  { job: 'nginx', port: 9113, prefix: 'nginx_', upMetric: 'nginx_up' },
+  { job: 'apache', port: 9117, prefix: 'apache_', upMetric: 'apache_up' },
+  { job: 'haproxy', port: 8404, prefix: 'haproxy_' },
+  { job: 'caddy', port: 2019, prefix: 'caddy_' },
+]
+
+export const wellKnownPorts: readonly number[] = known.map(({ port }) => port)
+
+export type Exporter = Readonly<{ job: string; address: string; upMetric?: string | undefined }>
+
+const probeTimeoutMs = 5_000
+const bodyBytesMax = 32 << 20
+
+/** Returns the exporters in the order of the ports. */
+export async function findExporters(ports: readonly number[], http: Http): Promise<Exporter[]> {
+  const client = http.client({ ...defaultHttpClientOptions, followRedirects: false })
+  const probe = async (port: number): Promise<Exporter[]> => {
+    const address = `127.0.0.1:${port}`
+    const request = { method: 'GET', url: `http://${address}/metrics`, timeoutMs: probeTimeoutMs, bodyBytesMax } as const
+    const response = await client.request(request).catch(() => null)
+    if (response?.status !== 200) return []
+    const text = `\n${decodeJsonText(response.body)}`
+    const kind = known.find(({ prefix }) => text.includes(`\n${prefix}`))
+    if (kind !== undefined) return [{ job: kind.job, address, upMetric: kind.upMetric }]
+    return text.includes('\n# TYPE ') ? [{ job: `port-${port}`, address }] : []
+  }
+  try {
+    return (await Promise.all([...new Set(ports)].map(probe))).flat()
+  } finally {
+    await client.close()
+  }
+}
+
+/** How to get a node exporter that listens on its usual port. @param osRelease the text of /etc/os-release; '' if there is none. */
+export function nodeExporterAdvice(platform: string, osRelease: string): string {
+  if (platform === 'darwin') return 'brew install node_exporter && brew services start node_exporter'
+  const family = osRelease.match(/^ID(_LIKE)?=.*/gm)?.join(' ') ?? ''
+  if (/debian|ubuntu/.test(family)) return 'sudo apt-get install prometheus-node-exporter'
+  if (/\barch\b/.test(family)) return 'sudo pacman -S prometheus-node-exporter && sudo systemctl enable --now prometheus-node-exporter'
+  if (/alpine/.test(family)) return 'apk add prometheus-node-exporter && rc-service node-exporter start'
+  return 'download it from https://prometheus.io/download/#node_exporter, and run ./node_exporter'
+}

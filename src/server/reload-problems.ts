@@ -1,0 +1,22 @@
+import { messageOf } from '../base/errors.ts'
+
+const linesMax = 20
+const lineLengthMax = 500
+
+/**
+ * The lines of a failed reload's error, for the web application. Messages quote the text at a mistake, which may be a password
+ * without its key or its quotes, so such texts and URLs are left out. The log has the whole message.
+ */
+export function reloadProblems(thrown: unknown): string[] {
+  const all = messageOf(thrown).split('\n')
+  // The first of several lines only counts the others
+  const lines = all.length > 1 ? all.slice(1) : all
+  const shown = lines.slice(0, linesMax).map((line) =>
+    line
+      .slice(0, lineLengthMax)
+      .replace(/(cannot unmarshal) (?:(!!\w+)|\S+)(?: `.*`)? into/, (_, verb: string, tag = 'a value') => `${verb} ${tag} into`)
+      .replace(/anchor '.*'/, 'anchor')
+      .replace(/\b[\w+.-]+:\/\/[^"]*/g, '<URL>'),
+  )
+  return lines.length > linesMax ? [...shown, `${lines.length - linesMax} more problems are in the log`] : shown
+}
