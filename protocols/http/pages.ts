@@ -27,7 +27,7 @@ export const pagesOfPrometheus: Pages = {
   notifications: { title: 'Notifications', place: 'main', needs: 'alertmanager' },
   silences: { title: 'Silences', place: 'main', needs: 'alertmanager' },
   rules: { title: 'Rules', place: 'main', needs: 'samples' },
-  draft: { title: 'Draft an alert', place: 'more', needs: 'samples' },
+  draft: { title: 'Backtest', place: 'more', needs: 'samples' },
   targets: { title: 'Targets', place: 'main' },
   monitors: { title: 'Monitors', place: 'main', needs: 'monitors', wholeServer: true },
   cluster: { title: 'Hive', place: 'main', needs: 'hive', wholeServer: true },

@@ -153,6 +153,7 @@ describe.each(shapes)('%s', (_, count) => {
     expect(await text('server', '/api/v1/query_exemplars?query=hits')).toContain('"trace":"shop"')
     expect(await text('server', '/federate?match[]=hits')).toContain('tenant_id="shop"')
     expect(await text('server', '/api/promhive/dashboards')).toContain('Job shop')
+    expect(await text('server', '/api/promhive/dashboards_with_data')).toContain('Job shop')
     expect(await text('alertmanager', '/api/v2/alerts/groups')).toContain('"owner":"shop"')
     expect(await text('pushgateway', '/api/v1/metrics')).toContain('"owner":"shop"')
     const read = async (types) => {

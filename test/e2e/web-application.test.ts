@@ -193,7 +193,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
   })
 
   it('runs a query that is typed, and says why another finds nothing', async () => {
-    await page.goto(server.url)
+    await page.goto(`${server.url}/query`)
     await type('vector(41) + 1')
     await page.getByRole('cell', { name: '42', exact: true }).waitFor()
     expect(page.url()).toContain('g0.expr=vector')
@@ -396,11 +396,18 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByLabel('Threshold').fill('7.5')
     await page.getByRole('textbox', { name: 'for', exact: true }).fill('1s')
     await page.getByRole('button', { name: '1h' }).click()
-    await page.getByRole('button', { name: 'Backtest' }).click()
+    await page.getByRole('button', { name: 'Backtest', exact: true }).click()
     await page.getByText('The value is 8').first().waitFor()
     expect(await text()).toMatch(/nobody without integrations[^]*expr: hostile > 7.5\n +for: 1s/)
     await page.getByRole('button', { name: 'Unit test' }).click()
     await page.getByText('alert_rule_test').waitFor()
+    await page.getByLabel('Threshold').fill('9')
+    await page.keyboard.press('Enter')
+    await page.getByText('It would not have fired').waitFor()
+    expect(await page.evaluate('document.activeElement.ariaLabel')).toBe('Threshold')
+    await page.goBack()
+    await page.getByText('The value is 8').first().waitFor()
+    expect(await page.getByLabel('Threshold').inputValue()).toBe('7.5')
   })
 
   it('explains an expression part by part, and finds metrics without one', async () => {

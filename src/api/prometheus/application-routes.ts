@@ -153,7 +153,8 @@ async function dashboardsWithData({ series, dashboards }: ApiBackend, nowMs: num
   const recent = { matchers: [], startMs: nowMs - recentMs, endMs: nowMs, limit: 0 }
   const metrics = (await series.labelValues('__name__', recent, signal)).values.filter((name) => !commonMetrics.test(name))
   if (metrics.length === 0) return []
-  const ofJobs = (await dashboards.list([])).dashboards.filter(({ isOwn, panels }) => isOwn && panels === 0)
+  const jobs = new Set((await series.labelValues('job', recent, signal)).values.map((job) => `job:${job}`))
+  const ofJobs = (await dashboards.list([])).dashboards.filter(({ uid }) => jobs.has(uid))
   return [...(await dashboards.list(metrics)).dashboards, ...ofJobs]
 }
 

@@ -126,7 +126,7 @@ function Dashboards() {
       <h2>Dashboards with data</h2>
       <Problem text={problem} waits={answer === null} />
       {all.length > 0 && (
-        <ul class="cards tiles">
+        <ul class="cards shortcuts">
           {all.slice(0, dashboardsMax).map(({ uid, title }) => (
             <li key={uid}>
               <a class="name" href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>

@@ -268,13 +268,16 @@ function stacked(data: Columns, only: number | null): Columns {
 function drawShades(plot: uPlot, shades: readonly Shade[], colorsOf: Readonly<Record<Shade['kind'], string>>): void {
   const { ctx, bbox } = plot
   ctx.save()
-  ctx.globalAlpha = 0.16
   for (const { fromMs, toMs, kind } of shades) {
     const left = Math.max(bbox.left, plot.valToPos(fromMs / 1000, 'x', true))
     const right = Math.min(bbox.left + bbox.width, plot.valToPos(toMs / 1000, 'x', true))
     if (right <= left) continue
     ctx.fillStyle = colorsOf[kind]
+    ctx.globalAlpha = 0.16
     ctx.fillRect(left, bbox.top, Math.max(2, right - left), bbox.height)
+    // A short time is only a faint line, so firing also gets a solid mark
+    ctx.globalAlpha = 1
+    if (kind === 'bad') ctx.fillRect(left, bbox.top, Math.max(3 * devicePixelRatio, right - left), 6 * devicePixelRatio)
   }
   ctx.restore()
 }

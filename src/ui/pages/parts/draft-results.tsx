@@ -1,12 +1,14 @@
 // What a backtest has found: when the alerts would have fired, and who would have been notified.
+import { useState } from 'preact/hooks'
 import type { AlertPeriod, Backtest, BacktestNotification, RuleBacktest } from '../../../../protocols/http/backtest.ts'
-import { Facts, Labels, Long, State } from '../../parts/elements.tsx'
+import { Button, Facts, Labels, Long, State } from '../../parts/elements.tsx'
 import { clockText, countText, durationText, type LabelSet } from '../../text.ts'
 import { valueText } from '../../values.ts'
 
 export type Firing = AlertPeriod & Readonly<{ firedAtMs: number; labels: LabelSet }>
 
-const shownMax = 50
+const shownAtFirst = 5
+const shownMax = 100
 
 const times = (count: number): string => (count === 1 ? 'once' : `${countText(count)} times`)
 
@@ -21,6 +23,7 @@ export function firingsOf({ alerts }: RuleBacktest): Firing[] {
 
 export function Firings({ rule, firings, endMs, unit }: { rule: RuleBacktest; firings: readonly Firing[]; endMs: number; unit: string }) {
   const onlyPending = rule.alerts.reduce((sum, { periods }) => sum + periods.length, 0) - firings.length
+  const [shown, setShown] = useState(shownAtFirst)
   const alerts = new Set(firings.map(({ labels }) => labels)).size
   return (
     <section>
@@ -38,7 +41,7 @@ export function Firings({ rule, firings, endMs, unit }: { rule: RuleBacktest; fi
       </p>
       {firings.length > 0 && (
         <ul class="cards">
-          {firings.slice(0, shownMax).map(({ labels, firedAtMs, endedAtMs, value, annotations = {} }, i) => (
+          {firings.slice(0, shown).map(({ labels, firedAtMs, endedAtMs, value, annotations = {} }, i) => (
             <li key={i} class="firing">
               <b>{clockText(firedAtMs)}</b>
               <span>
@@ -56,7 +59,12 @@ export function Firings({ rule, firings, endMs, unit }: { rule: RuleBacktest; fi
           ))}
         </ul>
       )}
-      {firings.length > shownMax && (
+      {firings.length > shown && shown < shownMax && (
+        <p>
+          <Button onClick={() => setShown(shownMax)}>Show later ones</Button>
+        </p>
+      )}
+      {firings.length > shown && shown === shownMax && (
         <p class="hint">{countText(firings.length - shownMax)} more: drag across the graph to see a shorter time.</p>
       )}
     </section>
