@@ -1,4 +1,5 @@
 // LONG=1: the example of docs/access.md, with a real Prometheus as the team's agent, and the tools as its clients.
+// PROMETHEUS names the program. It must be version 3, because Debian's build of 2.42 does not send the `headers` of `remote_write`.
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,14 +8,15 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { shapes, startGuarded } from '../support/access/guarded.ts'
 import { Exporter } from '../support/exporter.ts'
-import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
+import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program, root } from '../support/server.ts'
+import { isVersion3 } from '../twin/reference.ts'
 
 const example = readFileSync(join(root, 'docs/access.md'), 'utf8').split('## A complete example')[1].split('\n## ')[0]
 const [accessFile, agentFile] = Array.from(example.matchAll(/```yaml\n([^]*?)```/g), ([, text]) => parse(text))
 const promhive = (...args) => promisify(execFile)(node, [program, ...args])
 
-describe.skipIf(!process.env.LONG || missingPrograms('prometheus') !== '').each(shapes)('%s', (_, count) => {
+describe.skipIf(!process.env.LONG || !isVersion3).each(shapes)('%s, with Prometheus 3', (_, count) => {
   it('takes the samples of a real Prometheus, and shows them to its team', { timeout: 400_000 }, async () => {
     const directory = temporaryDirectory()
     onTestFinished(directory.remove)
@@ -41,14 +43,17 @@ describe.skipIf(!process.env.LONG || missingPrograms('prometheus') !== '').each(
         { ...remote, url: guarded.nodes[0].server + new URL(remote.url).pathname, queue_config: { batch_send_deadline: '100ms' } },
       ],
     }
-    const agent = new Process('prometheus', [
+    const agent = new Process(process.env.PROMETHEUS ?? 'prometheus', [
       `--config.file=${file('prometheus.yml', JSON.stringify(config))}`,
       `--storage.tsdb.path=${directory.path}/data`,
       `--web.listen-address=127.0.0.1:${await freePort()}`,
     ])
     onTestFinished(() => agent.stop('SIGKILL'))
     const headers = { Authorization: `Bearer ${readFileSync(join(directory.path, 'shop-grafana.token'), 'utf8').trim()}` }
-    const hasOrders = async () => (await (await fetch(`${server}/api/v1/query?query=orders`, { headers })).text()).includes('"7"')
+    const hasOrders = async () => {
+      expect(await (await fetch(`${server}/api/v1/query?query=orders`, { headers })).text(), agent.log).toContain('"7"')
+      return true
+    }
     await until('the samples arrive', hasOrders, 120_000, 500)
 
     const { stdout } = await promhive('tool', 'query', clientOf['shop-grafana'], 'instant', server, 'orders')
