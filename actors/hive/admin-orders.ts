@@ -1,6 +1,7 @@
 // Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data.
 import type { AdminOrder } from '../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
+import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Peers } from './peers.ts'
 
@@ -26,7 +27,9 @@ export async function orderOthers(
     // A shard that moves meanwhile may leave one node before its snapshot, and reach another after its snapshot
     const isKept = (node: number, shard: number): boolean =>
       asked.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
-    const shard = before.rows.findIndex(({ ready }, i) => !ready.some((node) => isKept(node, i)))
+    // The series of a shard that has split off meanwhile were in the replicas of its ancestor
+    const readyBefore = (shard: number): readonly number[] => before.rows[shardOfHash(shard, before.rows.length)]!.ready
+    const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => isKept(node, i)))
     if (shard >= 0)
       throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: no living node has shard ${shard}, or it has just moved`, {
         shard,

@@ -10,6 +10,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
+import { nextToSplit } from '../../cluster/placement/plan-splits.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Fence } from '../membership/member-machine.ts'
@@ -59,8 +60,16 @@ export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
 async function resendRecords({ membership, appender, hiveLog, log, clock, random }: FencedExitDependencies): Promise<void> {
   const alias = (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
   await hiveLog.resendAs(alias)
+  // This process gets no acks, so only the table can tell it that a shard split before its records, and that the child needs them too.
+  const knowsAllShards = async (): Promise<boolean> => {
+    const { shards } = appender
+    return (await membership.refresh().then(() => true, () => false)) && shards === appender.shards && nextToSplit(membership.table) === null // prettier-ignore
+  }
   await appender.drain()
-  while (!(await hiveLog.isFlushed())) await clock.sleep(retryMs)
+  while (!(await hiveLog.isFlushed()) || !(await knowsAllShards())) {
+    await clock.sleep(retryMs)
+    await appender.drain()
+  }
   // An empty record of the alias' next epoch makes the replicas release its series.
   const empty = new WriteBatchBuilder().encode(clock.nowMs())
   await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher: alias + 1, sequence: 1 })))
@@ -68,13 +77,13 @@ async function resendRecords({ membership, appender, hiveLog, log, clock, random
 
 async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   const { membership, appender, workers, hiveLog, clock, logger } = deps
-  const shards = [...membership.table.rows.keys()]
   const write = async (directory: string): Promise<void> => {
+    const shards = [...membership.table.rows.keys()]
     // A replica has no position while it replays the records on its disk.
     while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
     for (const shard of shards)
       await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })
-    await workers.requestAll(operations.snapshotTo, { directory, skipHead: false })
+    await workers.snapshotTo(directory, false)
   }
   await appender.drain()
   for (let logged = ''; ; await clock.sleep(retryMs)) {

@@ -8,9 +8,11 @@
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
+import { parentOf } from '../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../src/ports/clock.ts'
+import { nextToSplit } from '../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
-import { decodeTable, nodeOf, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
+import { decodeTable, nodeOf, totalOf, type ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../storage-shard/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage-shard/shared/operations.ts'
@@ -35,10 +37,12 @@ export interface OwnReplicas {
 }
 /**
  * `offsets`: what each shard must have applied. `isLookedUp`: first fetch the ends of the logs from NATS. `isPatient`: this is the last
- * attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond.
+ * attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond. `total`: the number of shards in the
+ * caller's table, if the hive has split.
  */
 export type ReadOptions = Readonly<{
   shards: readonly ShardId[]
+  total?: number | undefined
   offsets: readonly Offset[]
   isLookedUp: boolean
   isPatient: boolean
@@ -111,7 +115,7 @@ export class HiveHolders implements SeriesHolders {
     })
     // Track every change, so that a leader that was briefly down waits `settledMs` again even if no query ran meanwhile.
     this.#membership.onChange(() => {
-      for (const shard of this.#leaders.keys()) {
+      for (const shard of this.#membership.table.rows.keys()) {
         this.#leaderOf(shard)
         this.#replicasOf(shard)
         if (!this.#isLost(shard)) this.#lost.delete(shard)
@@ -127,6 +131,15 @@ export class HiveHolders implements SeriesHolders {
     const failures = new Map<number, string>()
     const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
     let open = this.#membership.table.rows.map((_, shard) => shard)
+    let total = open.length
+    /** If shards have split, adds the children of those that are still to be read. A response from before the split covers both. */
+    const followSplits = (): boolean => {
+      const { length } = this.#membership.table.rows
+      if (total === length) return false
+      for (; total < length; total++) for (const shards of [open, lost]) if (shards.includes(parentOf(total))) shards.push(total)
+      if (gaps !== undefined) gaps.shards = total
+      return true
+    }
     if (gaps !== undefined) {
       gaps.shards = open.length
       if (this.#lost.size > 0) await this.#pingLost()
@@ -139,12 +152,18 @@ export class HiveHolders implements SeriesHolders {
     if (this.#own.quietMs > partitionedMs && !this.#membership.isPartitioned) await this.#probe()
     let view: View | null = null
     while (open.length > 0) {
+      // A replica that has split refuses requests for its former series, so failures may be obsolete.
+      if (followSplits()) {
+        failures.clear()
+        view = null
+      }
       if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
       if (view === null && failures.size > 0 && open.some(hasFailed)) {
         failures.clear()
         if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
         view = await this.#poll(open)
-      }
+      } else if (this.#isSplitting && open.some(hasFailed)) await this.#poll(open)
+      if (total < this.#membership.table.rows.length) continue
       const { shares, without } = this.#shares(open, failures, view)
       if (without.length > 0) {
         why = this.#unreadable(without[0]!, failures)
@@ -178,11 +197,17 @@ export class HiveHolders implements SeriesHolders {
         appendAll(open, shards)
       })
     }
+    followSplits()
     if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
     // The process that has replaced this one may have samples that no poll reveals, because it has the same node number.
     if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
+  }
+
+  /** Whether another node may have a table with more shards. */
+  get #isSplitting(): boolean {
+    return nextToSplit(this.#membership.table) !== null
   }
 
   /** Checks whether NATS is down or this node is merely idle. One probe serves all queries of the next few seconds. */
@@ -213,6 +238,7 @@ export class HiveHolders implements SeriesHolders {
     signal?: Cancellation,
   ): Promise<A[]> {
     const { table, number } = this.#membership
+    const partial = { total: totalOf(table) }
     const byNode = new Map<number, number[]>()
     for (const shard of lost) {
       const node = table.rows[shard]!.partial?.find((one) => one === number || this.#membership.isAlive(one))
@@ -221,12 +247,12 @@ export class HiveHolders implements SeriesHolders {
     }
     const sendRequest = async ([node, shards]: [number, number[]]): Promise<A[]> => {
       const lacking = async (): Promise<Map<number, number>> =>
-        new Map((await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, true)).flat())
+        new Map((await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, partial)).flat())
       try {
         const before = gaps.needsWholeRange ? await lacking() : new Map<number, number>()
         const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
         const found =
-          used.length === 0 ? [] : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, true)
+          used.length === 0 ? [] : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, partial)
         const after = await lacking()
         for (const shard of shards) {
           if (!used.includes(shard)) gaps.lacksAll(shard)
@@ -268,10 +294,18 @@ export class HiveHolders implements SeriesHolders {
     operation: Operation<Q, A>,
     request: Q,
     signal?: Cancellation,
-    isPartial = false,
+    partial?: Readonly<{ total: number | undefined }>,
   ): Promise<A[]> {
     const offsets = shards.map((shard) => Math.max(this.#own.written(shard), view?.ends.get(shard) ?? 0))
-    const about = { shards, offsets, isLookedUp, isPatient: view !== null, isPartial }
+    const { total } = partial ?? { total: totalOf(this.#membership.table) }
+    const about = {
+      shards,
+      ...(total !== undefined && { total }),
+      offsets,
+      isLookedUp,
+      isPatient: view !== null,
+      isPartial: partial !== undefined,
+    }
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
     return this.#peers.request(
       node,
@@ -432,16 +466,16 @@ export class HiveHolders implements SeriesHolders {
   }
 
   #replicasOf(shard: ShardId): Readonly<{ ready: readonly NodeId[]; droppedMs: number }> {
-    const known = this.#replicas[shard]!
     const { ready } = this.#membership.table.rows[shard]!
+    const known = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
     const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : this.#clock.nowMs()
     return (this.#replicas[shard] = { ready, droppedMs })
   }
 
   #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
-    const known = this.#leaders[shard]!
+    const known = this.#leaders[shard]
     const node = leaderOf(this.#membership, shard)
-    return known.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
+    return known?.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
   }
 
   /** Whether leadership may be about to move. A leader that was just partitioned would not notice, and would miss later writes. */

@@ -6,6 +6,8 @@
 //
 // The class also tracks whether NATS responds, and which records this node still needs. The logs are trimmed in trimming.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
+import { silentLogger, type Logger } from '../../src/base/logger.ts'
+import { parentOf } from '../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { appendAll } from '../../src/base/append-all.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
@@ -17,6 +19,7 @@ import type { ReceivedRecords } from './received-records.ts'
 import type { OpenSeries } from '../storage-shard/main/open-series.ts'
 import type { SpooledSeries } from './spooled-series.ts'
 import type { Spool } from './spool.ts'
+import { SpoolSplit } from './spool-split.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { partitionedMs, unresponsiveMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
@@ -59,12 +62,15 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #listeners = new Map<number, (record: LogRecord) => void>()
   /** By shard: this node's records that NATS has accepted but no replica has applied yet. */
   readonly #unacked: SentRecord[][] = []
+  /** Unacked records that are being moved to the spool. */
+  readonly #spooling = new Set<Readonly<{ shard: ShardId; records: readonly SentRecord[] }>>()
   /** By shard: this node's records that replicas have applied recently and may not have on disk yet. */
   readonly #recent: SentRecord[][] = []
   /** By shard: the offset of the last applied record that this node has discarded. */
   readonly #forgotten: number[] = []
   #isWatching = false
   #spool: Spool | null = null
+  #spoolSplit: SpoolSplit | null = null
   #series: SpooledSeries | null = null
   #received: ReceivedRecords | null = null
   #announcer: Announcer | null = null
@@ -154,6 +160,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   async append(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): ReturnType<RecordLog['append']> {
     const spool = this.#spool!
+    if (this.#spoolSplit!.isPending(shard) && !(await this.#spoolSplit!.whenCopied(shard)))
+      return { kind: 'full', why: 'spooled records wait for free space on this disk, because their shard has split' }
     const { publisher } = id
     const first = { publisher, sequence: id.sequence * 2 }
     const startMs = this.#clock.monotonicMs()
@@ -223,7 +231,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const resends = this.#resends[shard]
     const keep = ({ record, offset }: SentRecord): Promise<AppendOutcome> =>
       this.#keep(shard, record.bytes, record, offset < Infinity ? offset : null)
-    const outcomes = await Promise.all(unacked.map(keep))
+    const moving = { shard, records: unacked }
+    this.#spooling.add(moving)
+    const outcomes = await Promise.all(unacked.map(keep)).finally(() => this.#spooling.delete(moving))
     // Queries see these records as hints now, and need not wait for NATS to deliver them.
     if (this.#written[shard] === unacked.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
     // Records that do not fit in the spool stay in memory.
@@ -232,6 +242,27 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const again = resends === this.#resends[shard] ? left : left.map((one) => ({ ...one, offset: Infinity }))
     this.#unacked[shard] = [...again, ...(this.#unacked[shard] ?? [])]
     if (!this.#isWatching) this.#watchLater()
+  }
+
+  /** Spools a shard's unacked records now. If it splits before them, this node must pass them on to the child, even after a crash. */
+  secure(shard: ShardId): Promise<void> {
+    return this.#spoolUnacked(shard)
+  }
+
+  /**
+   * Gives a new shard the records that are kept for its parent, except for those that the appender sends again.
+   * @param beforeSequence the appender's sequence of the first of these.
+   * @returns null if there is nothing to copy. Otherwise the parent's acks must wait for it, because they trim its spool.
+   */
+  split(parent: ShardId, child: ShardId, beforeSequence: number): Promise<void> | null {
+    const [spool, spoolSplit] = [this.#spool!, this.#spoolSplit!]
+    this.#recent[child] = this.#recent[parent]?.slice() ?? []
+    const moving = [...this.#spooling].flatMap(({ shard, records }) => (shard === parent ? records : []))
+    const later = [...moving, ...(this.#unacked[parent] ?? [])]
+      .map(({ record }) => record)
+      .filter(({ sequence }) => sequence < beforeSequence * 2)
+    if (later.length === 0 && spool.isSettled(parent) && !spoolSplit.isPending(parent)) return null
+    return spoolSplit.copy(parent, child, later)
   }
 
   #hasLost(shard: ShardId): boolean {
@@ -282,8 +313,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Whether NATS has accepted all records. Tries to send those that did not fit in the spool. */
   async isFlushed(): Promise<boolean> {
-    const flushed = await Promise.all(this.#logs.map(async (_, shard) => !this.#spool!.holds(shard) && (await this.#sendLost(shard))))
+    const flushed = await Promise.all(this.#logs.map(async (_, shard) => !this.#isSpooling(shard) && (await this.#sendLost(shard))))
     return !flushed.includes(false)
+  }
+
+  #isSpooling(shard: ShardId): boolean {
+    return this.#spool!.holds(shard) || this.#spoolSplit!.isPending(shard)
   }
 
   /** This node's records that no replica has acked, in order, preceded by the announcements that they depend on. */
@@ -309,7 +344,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** The appender's sequence of the oldest record that is kept for resending; Infinity if there is none, 0 if the spool has some. */
   resendsFrom(shard: ShardId): number {
-    if (!this.#spool!.isSettled(shard) || this.#spool!.holds(shard)) return 0
+    if (!this.#spool!.isSettled(shard) || this.#isSpooling(shard)) return 0
     const oldest = this.#recent[shard]?.[0] ?? this.#unacked[shard]?.[0]
     return Math.floor((oldest?.record.sequence ?? Infinity) / 2)
   }
@@ -381,11 +416,19 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** The id of the newest spooled record in each of these shards that has unapplied ones. */
   async newestSpooled(shards: readonly ShardId[]): Promise<SpooledId[]> {
-    const ids = await Promise.all(shards.map(async (shard) => (await this.#spool?.newest(shard)) ?? null))
+    // Until this node has followed a split, the records of the child are in the spool of its parent.
+    const sourceOf = (shard: ShardId): ShardId =>
+      shard > 0 && (shard >= this.#logs.length || this.#spoolSplit?.isPending(shard) === true) ? sourceOf(parentOf(shard)) : shard
+    const ids = await Promise.all(shards.map(async (shard) => (await this.#spool?.newest(sourceOf(shard))) ?? null))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
 
-  keepIn(spool: Spool, received: ReceivedRecords, series: SpooledSeries | null = null): void {
+  keepIn(spool: Spool, received: ReceivedRecords, series: SpooledSeries | null = null, logger: Logger = silentLogger): void {
+    const saveSeries = async (parent: ShardId, child: ShardId): Promise<void> => {
+      await series?.inherit(parent, child)
+      await series?.save(child, this.#announcer!.publisher, this.#announcer!.openSeries(child), false)
+    }
+    this.#spoolSplit = new SpoolSplit({ spool, saveSeries, clock: this.#clock, logger })
     this.#series = series
     this.#spool = spool
     this.#received = received

@@ -1,6 +1,8 @@
 // Recovers a shard after NATS has lost its log. The nodes compare their replicas over HTTP, and the in-sync replica with the most records
 // starts a new log and records it in the table. Replicas with exactly the same records switch to the new log. Any other replica appends the
 // samples that only it has to the new log, and is then replaced (shard-replicas.ts).
+//
+// A shard that a split has created starts the same way: its replicas end in the log of its parent, and one of them starts its first log.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -8,7 +10,9 @@ import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
 import { goneBehind, withBase, withNewLog } from '../../cluster/placement/later-logs.ts'
-import { logOf, nextLog, type GoneRecords, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { withChild, withWantedShards } from '../../cluster/placement/plan-splits.ts'
+import { firstModulusOf, parentOf } from '../../protocols/bus/shard-numbers.ts'
+import { logOf, nextLog, type ClusterTable, type GoneRecords, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { ReplicaPosition } from '../storage-shard/main/other-replicas.ts'
@@ -35,6 +39,11 @@ export type LogChangesDependencies = Readonly<{
   renew: (shard: ShardId) => void
   /** Called before the replica continues in the log that begins at `first`. */
   begins: (shard: ShardId, first: Offset) => Promise<void>
+  /**
+   * The state of this node's replica of the shard's parent. `split`: it has split, and follows its log. `outdated`: it has split, and is
+   * being replaced or gone. Otherwise `waiting`.
+   */
+  parentOf: (child: ShardId) => 'split' | 'outdated' | 'waiting'
   /** Called after the replica has switched to the new log. */
   joined: (shard: ShardId) => void
 }>
@@ -46,6 +55,7 @@ type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyM
 
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
+const unlistedPollMs = 50
 
 export class LogChanges {
   readonly #deps: LogChangesDependencies
@@ -60,20 +70,45 @@ export class LogChanges {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
     for (let polls = 1; !this.#stopped && !isOver(); polls++) {
-      if (membership.isPartitioned) {
+      if (membership.isPartitioned || shard >= membership.table.rows.length) {
         polls = 0
         sinceMs = clock.monotonicMs()
       }
       try {
-        const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver })
+        if (shard >= membership.table.rows.length) await this.#addShard(shard, replica, isOver)
+        const attempt = { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver }
+        const next = shard >= membership.table.rows.length || isOver() ? undefined : await this.#poll(shard, replica, attempt)
         if (next !== undefined) return next
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
         logger.debug({ shard, why: messageOf(thrown) }, 'Cannot determine yet where a replica continues after the loss of its log')
       }
-      await clock.sleep(pollEveryMs)
+      // Writes to a new shard wait for this replica.
+      await clock.sleep(shard >= membership.table.rows.length ? unlistedPollMs : pollEveryMs)
     }
     return null
+  }
+
+  /** Adds a shard that this node's replica of its parent has created to the table, unless another node is better suited. */
+  async #addShard(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<void> {
+    const { membership, clock, random, logger } = this.#deps
+    const step = (table: ClusterTable): Partial<ClusterTable> | null => {
+      const { rows, split } = table
+      if (isOver()) return null
+      // NATS has lost the changes that led to this split, so they are repeated.
+      if (shard > rows.length && (split?.to ?? 0) <= shard) return withWantedShards(table, firstModulusOf(shard))
+      if (shard !== rows.length) return null
+      const row = rows[parentOf(shard)]!
+      const parent = this.#deps.parentOf(shard)
+      const log = { first: nextLog(Math.max(replica.offset, logOf(row)), random.next()), splitMs: Math.max(0, Math.round(clock.nowMs())) }
+      // The parent has continued without this replica. No replica ends at base 0, so the child's log counts as lost, and is recovered.
+      if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
+      const isBase = parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
+      return isBase ? withChild(table, { ...log, base: replica.offset }) : null
+    }
+    if (membership.isPartitioned || step(membership.table) === null) return
+    await membership.addShard(step)
+    if (shard < membership.table.rows.length) logger.info({ shard: parentOf(shard), child: shard }, 'A shard has split')
   }
 
   /** One attempt of `continueLog`. Resolves with undefined if there is no decision yet. */

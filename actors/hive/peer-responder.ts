@@ -154,12 +154,12 @@ export class PeerResponder {
   }
 
   /** Writes all samples of some shards in a window as blocks. */
-  window({ shards, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
+  window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
     return this.#newTransfer(async (directory) => {
       if (shards.length === 0) return []
-      const about = { shards, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
+      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
       return filesBelow(disk, directory).map((path) => ({ name: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
     })

@@ -16,14 +16,17 @@ import type { HiveLog } from './hive-log.ts'
 import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
-/** `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject. */
-export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean) => void
-type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean]
+/**
+ * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
+ * `modulus`: that of the replica, which has applied only the series that it has (split-writer.ts); 1 if the hive has never split.
+ */
+export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean, modulus: number) => void
+type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
 /**
  * Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it.
- * Older versions send no `epoch`.
+ * `moduli` has one entry for each pair, if the hive has split. Older versions send no `epoch`.
  */
-type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[] }
+type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[]; moduli?: number[] }
 
 /** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
 const batchBytesMax = 256 << 10
@@ -53,11 +56,12 @@ export class RecordAcks {
     this.#bus = bus
     this.#membership = membership
     this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
-      const { epoch = 0, offsets, refusals, partial = [] } = body as AckBatch
+      const { epoch = 0, offsets, refusals, partial = [], moduli } = body as AckBatch
       if (!this.#isCurrent(epoch)) return
       const refused = new Map(refusals)
       const unsure = new Set(partial)
-      for (let i = 0; i < offsets.length; i += 2) this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i))
+      for (let i = 0; i < offsets.length; i += 2)
+        this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i), moduli?.[i / 2] ?? 1)
     })
   }
 
@@ -80,9 +84,9 @@ export class RecordAcks {
   }
 
   /** Called when a local replica has applied a record. Sends the ack if this node is responsible for it. */
-  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void {
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus = 1): void {
     const { table, number } = this.#membership
-    const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number)]
+    const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number), modulus]
     if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
     // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a second.
     if (this.#unsure.push(record) === 1)
@@ -128,7 +132,7 @@ export class RecordAcks {
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
-  #appliedNow(...[shard, offset, refusals, publisher, isPartial]: Applied): void {
+  #appliedNow(...[shard, offset, refusals, publisher, isPartial, modulus]: Applied): void {
     const { number, fence } = this.#membership
     // This replica is about to be sealed or abandoned, so writers must keep their records.
     if (fence !== null) return
@@ -137,7 +141,7 @@ export class RecordAcks {
     else if (!(nowMs - this.#leaderMs[shard]! < ackGraceMs)) return
     const writer = Math.floor(publisher / publisherEpochs)
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
-    if (writer === number) return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial) : undefined
+    if (writer === number) return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial, modulus) : undefined
     if (writer === 0) return
     const waitingBytes = this.#waiting.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
     if (waitingBytes > 0 && waitingBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
@@ -147,6 +151,7 @@ export class RecordAcks {
     acks.epoch = Math.max(acks.epoch ?? 0, epoch)
     if (refusals !== null) acks.refusals.push([acks.offsets.length, refusals])
     if (isPartial) (acks.partial ??= []).push(acks.offsets.length)
+    if (modulus > 1) (acks.moduli ??= [])[acks.offsets.length / 2] = modulus
     acks.offsets.push(shard, offset)
   }
 

@@ -3,7 +3,6 @@
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { Timer } from '../../src/ports/clock.ts'
-import type { VersionedValue } from '../../cluster/ports.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../remote-write/manager.ts'
@@ -17,7 +16,6 @@ import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
   Readonly<{
-    sent: (shard: ShardId) => VersionedValue
     remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
     /** Metadata of the targets of all nodes. */
     allMetadata: () => Promise<readonly SentMetadata[]>
@@ -32,7 +30,11 @@ export class HiveRemoteWrite {
   /** Sends only metadata. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
+  /** Null while there are no endpoints. */
+  #config: SenderConfig | null = null
   #metadata: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
+  /** False until the first configuration is applied, because that may have endpoints. */
+  #hasNoEndpoints = false
   #timer: Timer | null = null
   #unwatch: () => void = () => {}
 
@@ -51,7 +53,9 @@ export class HiveRemoteWrite {
     // This comes first, so that unusable credentials reject the configuration before anything has changed.
     await this.#own.apply(options, externalLabels)
     const config = { options: options.map((one) => shareOf(one, table.rows.length)), externalLabels }
+    if (this.#config !== null) this.#config = config
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
+    this.#hasNoEndpoints = options.length === 0
     if (options.length === 0) {
       await this.#end()
       hiveLog.sendAlong(false)
@@ -61,13 +65,9 @@ export class HiveRemoteWrite {
 
   /** Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint gets the samples appended after that. */
   async #begin(config: SenderConfig): Promise<void> {
-    const { hiveLog, membership, sent, remoteWrite } = this.#deps
+    const { hiveLog, membership, remoteWrite } = this.#deps
     hiveLog.sendAlong(true)
-    const shards = membership.table.rows.length
-    this.#senders = Array.from({ length: shards }, (_, shard) => {
-      const common = { ...remoteWrite, metrics: this.#metrics, metadata: () => this.#allMetadata() }
-      return new ShardSender({ ...this.#deps, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }, config)
-    })
+    this.#config = config
     this.#unwatch = membership.onChange(() => void this.#poll())
     this.#later()
     await Promise.race([this.#poll(), remoteWrite.clock.sleep(requestDeadlineMs)])
@@ -81,7 +81,15 @@ export class HiveRemoteWrite {
     return this.#metadata.response
   }
 
+  /** Also adds senders for the shards that have none yet. */
   async #poll(): Promise<void> {
+    const { membership, sent, remoteWrite } = this.#deps
+    const shards = membership.table.rows.length
+    for (let shard = this.#senders.length; shard < shards && this.#config !== null; shard++) {
+      const common = { ...remoteWrite, metrics: this.#metrics, metadata: () => this.#allMetadata() }
+      const deps = { ...this.#deps, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }
+      this.#senders.push(new ShardSender(deps, this.#config))
+    }
     await Promise.all(this.#senders.map((sender) => sender.poll()))
   }
 
@@ -106,7 +114,7 @@ export class HiveRemoteWrite {
 
   /** Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can start from it. */
   async begins(shard: ShardId, first: Offset): Promise<void> {
-    if (this.#senders.length === 0) return
+    if (this.#hasNoEndpoints) return
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
     await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
   }
@@ -116,6 +124,7 @@ export class HiveRemoteWrite {
     this.#unwatch()
     const senders = this.#senders
     this.#senders = []
+    this.#config = null
     await Promise.all(senders.map((sender) => sender.stop()))
   }
 

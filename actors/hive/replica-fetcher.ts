@@ -5,10 +5,8 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
-import { blockNames, deleteBlock } from '../../src/tsdb/block/directory.ts'
-import { readMeta } from '../../src/tsdb/block/meta.ts'
 import type { CopiedFile, FileTransfer } from '../../protocols/bus/peer-message.ts'
-import { shardDirectory } from '../storage-shard/shared/shard-files.ts'
+import { isBlockOf, removeReplicaFiles, shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
@@ -46,7 +44,7 @@ export class ReplicaFetcher {
     const { copy: transferId, files: all, until = 0 } = (await peers.request(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
     // A foreign block belongs to all shards, so it may be here already.
     const isHereForOthers = (block: string): boolean =>
-      block !== '' && disk.exists(`${dataDirectory}/${block}`) && !isOf(disk, `${dataDirectory}/${block}`, shard)
+      block !== '' && disk.exists(`${dataDirectory}/${block}`) && !isBlockOf(disk, `${dataDirectory}/${block}`, shard)
     const blocks = [...Map.groupBy(all, ({ name }) => blockOf(name))].filter(([block]) => !isHereForOthers(block))
     const files = blocks.flatMap(([, own]) => own)
     const release = async (): Promise<void> =>
@@ -157,10 +155,7 @@ export class ReplicaFetcher {
 
   /** Removes files that an earlier replica of a shard may have left. */
   clear(shard: ShardId): void {
-    const { disk, dataDirectory } = this.#deps
-    for (const name of blockNames(disk, dataDirectory))
-      if (isOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
-    disk.remove(shardDirectory(dataDirectory, shard))
+    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard)
   }
 
   #place(shard: ShardId, directory: string): void {
@@ -193,15 +188,6 @@ function blockOf(name: string): string {
 function isHere(disk: Disk, dataDirectory: string, name: string): boolean {
   const block = blockOf(name)
   return block !== '' && disk.exists(`${dataDirectory}/${block}`)
-}
-
-/** Whether a block belongs to a shard; false if its metadata can't be read. */
-function isOf(disk: Disk, path: string, shard: ShardId): boolean {
-  try {
-    return readMeta(disk, path).shard?.shard === shard
-  } catch {
-    return false
-  }
 }
 
 export function filesBelow(disk: Disk, directory: string): string[] {

@@ -1,10 +1,11 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
 // every record that the query must see. If it cannot ensure that, it throws UNAVAILABLE, and the caller tries another replica
 // (hive-holders.ts).
-import { encodeTable } from '../../protocols/bus/cluster-table.ts'
+import { encodeTable, firstShardsOf } from '../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
+import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -14,11 +15,11 @@ import { addHints } from './hint-sender.ts'
 import type { ReadOptions, OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from './hive-log.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
-import { replyMs, settledMs } from '../membership/timers.ts'
+import { busyPollMs, replyMs, settledMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
-  replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
+  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isMoving' | 'movesOf'>
   workers: StorageWorkers
   membership: Membership
   hiveLog: HiveLog
@@ -64,19 +65,20 @@ export class ReplicaResponder implements OwnReplicas {
   async request<Q, A>(
     operation: Operation<Q, A>,
     request: Q,
-    { shards, offsets, isLookedUp, isPatient, isPartial = false }: ReadOptions,
+    { shards, total, offsets, isLookedUp, isPatient, isPartial = false }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
     if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
+    if (shards.some((shard) => replicas.isSplitting(shard))) await this.#untilSplit(shards, isPatient && !isPartitioned)
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
     await Promise.all(
       shards.map(async (shard, i) => {
-        const { ready, partial = [] } = membership.table.rows[shard]!
+        const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
@@ -95,7 +97,19 @@ export class ReplicaResponder implements OwnReplicas {
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
+    // The caller learns of the split from the table, and then asks for the child too.
+    const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
+    if (split !== undefined) {
+      await this.#untilSplit(shards, isPatient && !isPartitioned)
+      throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
+    }
     return responses
+  }
+
+  async #untilSplit(shards: readonly ShardId[], isPatient: boolean): Promise<void> {
+    const { replicas, clock } = this.#deps
+    const endMs = clock.monotonicMs() + (isPatient ? patientWaitMs : appliedWaitMs)
+    while (shards.some((shard) => replicas.isSplitting(shard)) && clock.monotonicMs() < endMs) await clock.sleep(busyPollMs)
   }
 
   /** Returns this node's view of some shards. If NATS does not confirm the end of a log, it reports the highest offset known here. */

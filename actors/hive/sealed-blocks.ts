@@ -6,15 +6,11 @@
 // The node then joins like a new one, and brought-blocks.ts distributes the blocks.
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
-import { blockNames, deleteBlock, linkBlock } from '../../src/tsdb/block/directory.ts'
-import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
-import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { blockNames, deleteBlock, linkBlock, makeForeign } from '../../src/tsdb/block/directory.ts'
+import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { broughtDirectory } from './brought-blocks.ts'
 
 export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string }>
-
-/** The letters at the start of a block's name that determine its precedence over overlapping blocks. */
-const orderedLetters = 20
 
 const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
 
@@ -33,16 +29,7 @@ export async function seal({ disk, random, dataDirectory }: SealDependencies, wr
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
-  for (const name of blockNames(disk, blocks)) {
-    const meta = readMeta(disk, `${blocks}/${name}`)
-    if (meta.shard === null) continue
-    // A shard's blocks are named after their windows, so the other hive has different blocks of the same names.
-    const ulid = name.slice(0, orderedLetters) + ulidFrom(0, `${name} ${random.bytes(8).join()}`).slice(orderedLetters)
-    // It may also divide the series differently. A block without a shard is read by all shards.
-    writeMeta(disk, `${blocks}/${name}`, { ...meta, ulid, shard: null, compaction: { ...meta.compaction, sources: [ulid], parents: [] } })
-    disk.rename(`${blocks}/${name}`, `${blocks}/${ulid}`)
-  }
-  disk.syncDirectory(blocks)
+  makeForeign(disk, blocks, () => random.bytes(8).join())
   disk.rename(unfinished, sealedDirectory(dataDirectory))
   disk.syncDirectory(`${dataDirectory}/promhive`)
 }

@@ -1,7 +1,9 @@
 // The log of one shard as remote write reads it. The newest records that the local replica receives are cached in memory, so only a sender
 // with a backlog reads from NATS. Records of a lost log are rebuilt from stored samples (stored-records.ts).
-import type { LogRecord, SharedLog } from '../../cluster/ports.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
+import { firstModulusOf } from '../../protocols/bus/shard-numbers.ts'
 import type { RetainedLog } from '../remote-write/manager.ts'
 import type { HiveLog } from './hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
@@ -21,7 +23,14 @@ export type SentLogDependencies = Readonly<{
   /** Reads the samples of a lost log from the storage. */
   stored: StoredRecordsDependencies
   beginNew?: number | undefined
+  /** Whether a split has created the shard. */
+  isChild?: boolean
 }>
+
+function isLogLost(thrown: unknown, next: Offset): boolean {
+  const failure = thrown instanceof PromhiveError ? (thrown.detail['failure'] as LogReadFailure | undefined) : undefined
+  return failure?.kind === 'regressed' || (failure?.kind === 'truncated' && isLaterLog(failure.first, next))
+}
 
 /** Presents one shard to remote write as a single-shard log. */
 export class SentLog implements RetainedLog {
@@ -29,6 +38,7 @@ export class SentLog implements RetainedLog {
   readonly segment = 0
   readonly isShared = true
   readonly shardShown: number
+  readonly modulus: number
   readonly beginNew: number | undefined
   readonly pollMs = pollMs
   readonly #deps: SentLogDependencies
@@ -45,6 +55,7 @@ export class SentLog implements RetainedLog {
   constructor(deps: SentLogDependencies) {
     this.#deps = deps
     this.shardShown = deps.shard
+    this.modulus = deps.isChild === true ? firstModulusOf(deps.shard) : 1
     this.beginNew = deps.beginNew
     this.close = deps.hiveLog.listen(deps.shard, (record) => this.#take(record))
   }
@@ -85,7 +96,9 @@ export class SentLog implements RetainedLog {
   /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
     const { records, bytes } = this.#seen
-    return (this.end() + 1 - this.first()) * (records === 0 ? recordBytesMin : bytes / records)
+    // A stream that NATS has lost starts at 1 again, far below the offsets of a later log.
+    const first = Math.max(this.first(), this.#deps.hiveLog.beginOf(this.#deps.shard))
+    return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }
 
   async *read(_shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
@@ -103,11 +116,17 @@ export class SentLog implements RetainedLog {
     if (next > this.end()) return
     const first = this.#recent[0]?.offset ?? Infinity
     if (next < first) {
-      for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
-        yield record
-        next = record.offset + 1
-        // The remaining records are cached.
-        if (next >= (this.#recent[0]?.offset ?? Infinity)) break
+      try {
+        for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
+          yield record
+          next = record.offset + 1
+          // The remaining records are cached.
+          if (next >= (this.#recent[0]?.offset ?? Infinity)) break
+        }
+      } catch (thrown) {
+        // The records of a lost log must not be skipped: they are rebuilt as soon as this node knows the replacement log.
+        if (isLogLost(thrown, next)) return
+        throw thrown
       }
     }
     for (;;) {

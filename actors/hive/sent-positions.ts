@@ -69,6 +69,8 @@ export type SentPositionsDependencies = Readonly<{
   /** Stores the bases: the mappings from series refs to labels at given offsets. */
   file: PositionsFile
   clock: Clock
+  /** Whether requests may be sent to an endpoint yet (split-sending.ts). */
+  allows: (key: string) => Promise<boolean>
   /** Called when another node has taken over. */
   onLost: () => void
 }>
@@ -119,7 +121,9 @@ export class SentPositions implements PositionStore {
     return this.#stored
   }
 
-  note(key: string, positions: EndpointPositions): Promise<boolean> {
+  async note(key: string, positions: EndpointPositions): Promise<boolean> {
+    const { allows, clock } = this.#deps
+    if (!(await allows(key).catch(() => false))) return clock.sleep(retryMs).then(() => false)
     this.#endpoints.set(key, positions)
     return this.#store()
   }

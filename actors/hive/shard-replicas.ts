@@ -1,10 +1,11 @@
 // Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard with the replica that
 // it holds, and does the work that replica-machine.ts selects: create a replica from another node's files, build a partial one from the
 // log, replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
-import { logOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import { logOf, totalOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { firstModulusOf, modulusOf, parentOf } from '../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { owes, divergenceOf, withBrought, withReturned } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
@@ -51,20 +52,21 @@ const transfersAtOnceMax = 2
 
 export class ShardReplicas {
   readonly #deps: ShardReplicasDependencies
-  readonly #replicas: readonly Replica[]
+  readonly #replicas: Replica[] = []
   readonly #unwatch: () => void
   #stopped = false
 
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
-    this.#replicas = deps.membership.table.rows.map(() => ({
-      life: new LifeCycle(replicaMachine),
-      moves: 0,
-      isOutdated: false,
-      isReporting: false,
-    }))
     this.#unwatch = deps.membership.onChange(this.#poll)
     this.#poll()
+  }
+
+  /** Shards are added when they are first used, because splits create new ones. */
+  #of(shard: ShardId): Replica {
+    while (this.#replicas.length <= shard)
+      this.#replicas.push({ life: new LifeCycle(replicaMachine), moves: 0, isOutdated: false, isReporting: false })
+    return this.#replicas[shard]!
   }
 
   /** Status of the shard replicas that this node has or is making. */
@@ -79,19 +81,47 @@ export class ShardReplicas {
   }
 
   /** Whether this node has a replica that follows the shard's current log. */
-  isInUse(shard: ShardId): boolean {
+  followsLog(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
-    return workers.holds(shard) && workers.positionOf(shard)?.log === logOf(membership.table.rows[shard]!)
+    const row = membership.table.rows[shard]
+    return row !== undefined && workers.holds(shard) && workers.positionOf(shard)?.log === logOf(row)
+  }
+
+  /** Whether this node has a replica that follows the shard's current log, and has the series that the table gives to the shard. */
+  isInUse(shard: ShardId): boolean {
+    const { table } = this.#deps.membership
+    if (!this.followsLog(shard)) return false
+    return this.#deps.workers.modulusOf(shard) === modulusOf(shard, table.rows.length)
+  }
+
+  /** Whether the replica of a shard is about to be created or changed by a split, so that it is worth waiting for. */
+  isSplitting(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    const { rows, split } = membership.table
+    if (split === undefined || this.isInUse(shard) || this.#of(shard).isOutdated) return false
+    if (!workers.holds(shard)) return workers.awaitsSplit(shard)
+    const isNew = shard >= rows.length || rows[shard]!.logs?.at(-1)?.splitMs !== undefined
+    return isNew || this.followsLog(shard)
+  }
+
+  /** See LogChangesDependencies. */
+  parentOf(child: ShardId): 'split' | 'outdated' | 'waiting' {
+    const { workers } = this.#deps
+    const parent = parentOf(child)
+    if (!workers.holds(parent)) return 'outdated'
+    if ((workers.modulusOf(parent) ?? 0) < firstModulusOf(child)) return 'waiting'
+    if (this.#of(parent).isOutdated) return 'outdated'
+    return this.followsLog(parent) ? 'split' : 'waiting'
   }
 
   /** Whether a replica is being created or dropped, and cannot serve queries. */
   isMoving(shard: ShardId): boolean {
-    return this.#replicas[shard]!.life.hasTag('moving')
+    return this.#of(shard).life.hasTag('moving')
   }
 
   /** Number of times this node has started to create or drop its replica of a shard. */
   movesOf(shard: ShardId): number {
-    return this.#replicas[shard]!.moves
+    return this.#of(shard).moves
   }
 
   #roleIn({ ready, learning, partial = [] }: TableRow, held: Held): Role {
@@ -107,7 +137,7 @@ export class ShardReplicas {
 
   #held(shard: ShardId): Held {
     if (!this.#deps.workers.holds(shard)) return 'nothing'
-    if (this.#replicas[shard]!.isOutdated) return 'outdated'
+    if (this.#of(shard).isOutdated) return 'outdated'
     return this.isInUse(shard) ? 'current' : 'former'
   }
 
@@ -116,24 +146,34 @@ export class ShardReplicas {
     const { membership } = this.#deps
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
+      if (this.#waitsForSplit(shard)) return
       // A diverged replica follows the current log but has older samples that the others lack. If two have diverged, the node with the
       // higher number replaces its replica first, so that the other remains as a source.
       const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
       const isSource = (node: NodeId): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
-      if (isDiverged && row.ready.some(isSource)) this.#replicas[shard]!.isOutdated = true
+      if (isDiverged && row.ready.some(isSource)) this.#of(shard).isOutdated = true
       const held = this.#held(shard)
       if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
       if (this.isMoving(shard)) return
       const mayCopy = this.#replicas.filter(({ life }) => life.hasTag('moving')).length < transfersAtOnceMax
-      const { life } = this.#replicas[shard]!
+      const { life } = this.#of(shard)
       if (life.send({ type: 'reconcile', role: this.#roleIn(row, held), held, mayCopy })) this.#enter(shard, life.state as Work)
     })
+  }
+
+  /** A replica that a split will create must not be copied. One that has split must stay until the table lists its child. */
+  #waitsForSplit(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    if (!workers.holds(shard)) return workers.awaitsSplit(shard)
+    const listed = modulusOf(shard, membership.table.rows.length)
+    const modulus = workers.modulusOf(shard)
+    return modulus === null || (modulus > listed && workers.holds(shard + listed))
   }
 
   /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
   #enter(shard: ShardId, state: Work): void {
     const { workers, clock, logger } = this.#deps
-    const replica = this.#replicas[shard]!
+    const replica = this.#of(shard)
     if (this.isMoving(shard)) replica.moves++
     this.#work(shard, state)
       .catch(async (thrown: unknown) => {
@@ -173,7 +213,8 @@ export class ShardReplicas {
     await hiveLog.refresh(shard)
     if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
     fetcher.clear(shard)
-    await workers.hold(shard, logOf(membership.table.rows[shard]!))
+    const { rows } = membership.table
+    await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
     logger.warn(
       { shard },
       'All nodes with an in-sync replica of a shard are unavailable: this node has created a partial replica from the log',
@@ -190,7 +231,7 @@ export class ShardReplicas {
 
   /** Records in the table that this node has no more samples of a lost log to contribute. Until then, queries report a gap. */
   #report(shard: ShardId): void {
-    const replica = this.#replicas[shard]!
+    const replica = this.#of(shard)
     if (replica.isReporting) return
     replica.isReporting = true
     const { membership, clock } = this.#deps
@@ -207,7 +248,7 @@ export class ShardReplicas {
     const { end } = await hiveLog.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
-    const about = { shards: [shard], offsets: [offset], isLookedUp: false, isPatient: false }
+    const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
       const request = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
       const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)
@@ -222,7 +263,7 @@ export class ShardReplicas {
     while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
     if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
     const startMs = clock.monotonicMs()
-    const replica = this.#replicas[shard]!
+    const replica = this.#of(shard)
     const { isOutdated } = replica
     const isPartial = workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
     let until = 0
@@ -269,7 +310,7 @@ export class ShardReplicas {
 
   /** Schedules a replica for replacement, because its log was trimmed past it or was replaced. */
   renew(shard: ShardId): void {
-    this.#replicas[shard]!.isOutdated = true
+    this.#of(shard).isOutdated = true
     this.#poll()
   }
 
@@ -317,7 +358,7 @@ export class ShardReplicas {
     return this.#replicas.filter(({ isOutdated }) => isOutdated).length
   }
 
-  /** Called when a replica has switched to the current log. Starts work that was waiting for this. */
+  /** Called when a replica has switched to the current log, or has split. Starts work that was waiting for this. */
   joined(): void {
     this.#poll()
   }

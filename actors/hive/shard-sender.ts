@@ -7,6 +7,7 @@ import { Serial } from '../../src/base/serial.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Labels } from '../../src/model/labels.ts'
+import { splitLogOf } from '../../cluster/placement/plan-splits.ts'
 import type { SharedLog, VersionedValue } from '../../cluster/ports.ts'
 import { logOf } from '../../protocols/bus/cluster-table.ts'
 import type { PeerRequest } from '../../protocols/bus/peer-message.ts'
@@ -17,6 +18,7 @@ import type { PositionsFile } from '../remote-write/positions-file.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { HiveLog } from './hive-log.ts'
+import { SplitSending } from './split-sending.ts'
 import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
 import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
@@ -31,6 +33,8 @@ export type ShardSenderDependencies = Readonly<{
   log: SharedLog
   hiveLog: HiveLog
   value: VersionedValue
+  /** The progress of any shard. */
+  sent: (shard: ShardId) => VersionedValue
   file: PositionsFile
   request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
   remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
@@ -82,6 +86,7 @@ export function nextStep({
 
 export class ShardSender {
   readonly #deps: ShardSenderDependencies
+  readonly #splits: SplitSending
   #config: SenderConfig
   #state: State = { kind: 'standingBy', keptMs: -Infinity }
   /** The progress as last read from NATS or disk, or as this node left it when it stopped sending. */
@@ -95,6 +100,7 @@ export class ShardSender {
 
   constructor(deps: ShardSenderDependencies, config: SenderConfig) {
     this.#deps = deps
+    this.#splits = new SplitSending(deps)
     this.#config = config
     const { shard, file, remoteWrite } = deps
     try {
@@ -148,7 +154,7 @@ export class ShardSender {
     const { shard, membership, workers, log, remoteWrite } = this.#deps
     if (this.#isStopped) return
     // A replica that is still opening has applied nothing yet, and does not count.
-    const isHeld = workers.holds(shard) && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
+    const isHeld = workers.holds(shard) && !this.#isJoining() && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
     const state = this.#state
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
@@ -172,6 +178,13 @@ export class ShardSender {
     }
   }
 
+  /** Whether the replica has just split off, and is still in the log of its parent. */
+  #isJoining(): boolean {
+    const { shard, membership, workers } = this.#deps
+    const split = membership.table.rows[shard]!.logs?.at(-1)
+    return split?.splitMs !== undefined && workers.appliedTo(shard) < split.first - 1
+  }
+
   /**
    * Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other nodes may still request
    * them.
@@ -193,7 +206,7 @@ export class ShardSender {
     const known =
       storedProgress !== null && storedProgress.version === this.#unsaved?.version
         ? this.#unsaved
-        : (storedProgress ?? recalled?.sent ?? null)
+        : (storedProgress ?? recalled?.sent ?? (await this.#initial()))
     const sent = known === null ? null : sentInLog(known, begin)
     const owner = storedProgress === null ? 0 : sent!.owner
     const isElsewhere = recalled === null ? owner !== 0 && owner !== membership.number && membership.isAlive(owner) : !recalled.isSure
@@ -202,31 +215,32 @@ export class ShardSender {
       this.#state = { kind: 'waiting', sinceMs }
       if (clock.monotonicMs() - sinceMs < (storedProgress === null ? absentPeerMs : takeOverMs)) return
     }
-    const bases = file.bases(shard)
-    // If no node knows the progress, start after the oldest base of the lost log.
-    const beginNew = sent === null && begin > 1 && bases.includes(begin - 1) ? bases[0]! + 1 : undefined
+    const beginNew = sent === null && begin > 1 ? this.#beginInLostLog(begin) : undefined
     await log.refresh(shard)
     // NATS has lost the log, and no new one has started yet.
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
+    const allows = (key: string): Promise<boolean> => this.#splits.allows(key)
     const onLost = (): void => void this.poll()
     const positions = await SentPositions.take(
-      { shard, node: membership.number, epoch: membership.epoch, value, file, clock, onLost },
+      { shard, node: membership.number, epoch: membership.epoch, value, file, clock, allows, onLost },
       sent,
     )
     if (positions === null) return
     this.#unsaved = null
     const stored: StoredRecordsDependencies = {
       since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
-      samples: async (startMs, endMs) =>
-        (await workers.requestAbout([shard], operations.samples, { matchers: everything, startMs, endMs, samplesMax: Infinity })).flat(),
+      samples: async (startMs, endMs) => {
+        const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
+        return [...(await workers.requestAbout([shard], operations.samples, range)).flat(), ...(await this.#splits.movedSamples(range))]
+      },
       base: (first) => {
         const offset = file.bases(shard).findLast((one) => one < first)
         return offset === undefined ? null : file.readBase(shard, offset)
       },
       ageMsMax: remoteWrite.ageMsMax ?? defaultBounds.ageMsMax,
     }
-    const own = new SentLog({ shard, log, hiveLog, stored, beginNew })
+    const own = new SentLog({ shard, log, hiveLog, stored, beginNew, isChild: splitLogOf(membership.table.rows[shard]!) !== undefined })
     const sender = new RemoteWrite({
       ...remoteWrite,
       log: own,
@@ -242,6 +256,23 @@ export class ShardSender {
       throw thrown
     }
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
+  }
+
+  /** Where to start if no node knows the progress: at a split that has just happened, or after the oldest base of the lost log. */
+  #beginInLostLog(begin: Offset): Offset | undefined {
+    const { shard, membership, file, remoteWrite } = this.#deps
+    const split = splitLogOf(membership.table.rows[shard]!)
+    if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs) return split.first
+    const bases = file.bases(shard)
+    return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
+  }
+
+  /** The progress of a shard that has just split off; null for others, also if remote write was configured long after the split. */
+  async #initial(): Promise<Taken | null> {
+    const { shard, membership, log } = this.#deps
+    const row = membership.table.rows[shard]!
+    const first = splitLogOf(row)?.first
+    return first === logOf(row) && (await log.refresh(shard)).first <= first ? this.#splits.initial(first) : null
   }
 
   /** Requests the progress from all live nodes and returns the most advanced. `isSure`: all of them responded. */

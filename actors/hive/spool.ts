@@ -7,7 +7,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { markSpooled } from '../../protocols/bus/write-batch.ts'
-import type { RecordId } from '../storage-shard/shared/operations.ts'
+import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
 import { logAfterMs, retryMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
@@ -56,7 +56,7 @@ async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
 
 export class Spool {
   readonly #deps: SpoolDependencies
-  readonly #positions: readonly ShardPosition[]
+  readonly #positions: ShardPosition[] = []
   readonly #sending = new Set<number>()
   /** Why the last attempt to send failed. */
   #why = ''
@@ -66,26 +66,32 @@ export class Spool {
 
   constructor(deps: SpoolDependencies) {
     this.#deps = deps
-    const { log, shards } = deps
-    this.#positions = Array.from({ length: shards }, (_, shard) => {
-      const before = log.first(shard) - 1
-      return { sent: before, applied: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, shard) }
-    })
-    for (let shard = 0; shard < shards; shard++) if (this.#waits(shard)) this.#begin(shard)
+    for (let shard = 0; shard < deps.shards; shard++) this.#of(shard)
+  }
+
+  /** Shards are added when they are first used, because splits create new ones. */
+  #of(shard: ShardId): ShardPosition {
+    const { log } = this.#deps
+    for (let next = this.#positions.length; next <= shard; next++) {
+      const before = log.first(next) - 1
+      this.#positions.push({ sent: before, applied: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, next) })
+      if (this.#waits(next)) this.#begin(next)
+    }
+    return this.#positions[shard]!
   }
 
   /** Whether spooled records of a shard are still to be sent: newer ones must follow them. */
   holds(shard: ShardId): boolean {
-    return this.#positions[shard]!.coming > 0 || this.#waits(shard)
+    return this.#of(shard).coming > 0 || this.#waits(shard)
   }
 
   #waits(shard: ShardId): boolean {
-    return this.#positions[shard]!.sent < this.#deps.log.end(shard)
+    return this.#of(shard).sent < this.#deps.log.end(shard)
   }
 
   /** Whether replicas have applied all spooled records of a shard. */
   isSettled(shard: ShardId): boolean {
-    return this.#positions[shard]!.applied === this.#deps.log.end(shard)
+    return this.#of(shard).applied === this.#deps.log.end(shard)
   }
 
   get isEmpty(): boolean {
@@ -108,7 +114,7 @@ export class Spool {
     if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
     // Other nodes may keep writing, so these samples must be accepted even if they arrive late.
     markSpooled(record, lateWindowMs)
-    const position = this.#positions[shard]!
+    const position = this.#of(shard)
     const { turn } = position
     if (taken === null) position.coming++
     const outcome = await log.append(shard, record, id)
@@ -126,19 +132,36 @@ export class Spool {
     return outcome
   }
 
+  /** Spools a record that another shard has spooled too. The size limit does not apply, because that one cannot shrink before. */
+  async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
+    const position = this.#of(shard)
+    const record = bytes.slice()
+    markSpooled(record, lateWindowMs)
+    const outcome = await this.#deps.log.append(shard, record, { publisher, sequence })
+    if (outcome.kind !== 'ok') return outcome
+    position.newest = Promise.resolve({ publisher, sequence })
+    this.#begin(shard)
+    return outcome
+  }
+
+  /** Makes a shard's spooled records visible to queries. */
+  show(shard: ShardId): Promise<void> {
+    return this.#deps.show(shard)
+  }
+
   /** The last spooled record that was confirmed to its writer; null if replicas have applied all. */
   async newest(shard: ShardId): Promise<RecordId | null> {
-    return this.isSettled(shard) ? null : this.#positions[shard]!.newest
+    return this.isSettled(shard) ? null : this.#of(shard).newest
   }
 
   /** The records after an offset of the spool that no replica has applied. */
   unapplied(shard: ShardId, after: number): AsyncIterable<LogRecord> {
-    return this.#deps.log.read(shard, Math.max(after, this.#positions[shard]!.applied) + 1)
+    return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
   }
 
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly. */
   applied(shard: ShardId, offset: Offset): void {
-    const position = this.#positions[shard]!
+    const position = this.#of(shard)
     const { taken } = position
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
@@ -148,7 +171,7 @@ export class Spool {
 
   /** Called when a shard's log has been replaced. Resends all records that no replica has applied. */
   again(shard: ShardId): void {
-    const position = this.#positions[shard]!
+    const position = this.#of(shard)
     position.sent = position.applied
     position.taken = []
     position.turn++
@@ -185,7 +208,7 @@ export class Spool {
 
   async #send(shard: ShardId): Promise<void> {
     const { log, send, clock } = this.#deps
-    const position = this.#positions[shard]!
+    const position = this.#of(shard)
     while (this.#waits(shard)) {
       const { turn } = position
       for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {

@@ -46,6 +46,14 @@ export class SpooledSeries {
     return this.#earlier[shard]?.get(publisher)
   }
 
+  /** Gives a new shard the series of earlier processes that its parent has. Resolves when they are on the disk, or have failed. */
+  async inherit(parent: ShardId, child: ShardId): Promise<void> {
+    for (const [publisher, series] of this.#earlier[parent] ?? []) {
+      ;(this.#earlier[child] ??= new Map()).set(publisher, series)
+      await this.save(child, publisher, series, false)
+    }
+  }
+
   /**
    * Resolves when all entries are on the disk, or have failed. Failed ones are tried again by the next call.
    * @param isSpoolEmpty no spooled record needs the entries that are stored so far.

@@ -34,8 +34,9 @@ export async function collectWindow(
   disk.remove(directory)
   makeDurableDirectory(disk, directory)
   const found: string[] = []
+  const total = membership.table.rows.length
   for (const [node, shards] of sharesOf(membership, startMs)) {
-    const request: WindowRequest = { kind: 'window', shards, startMs, endMs }
+    const request: WindowRequest = { kind: 'window', shards, total, startMs, endMs }
     const target = `${directory}/${node}`
     let files: FileTransfer['files']
     if (node === membership.number) {

@@ -107,6 +107,11 @@ export class Liveness {
     return this.#heard.has(node) && this.#heard.get(node)!.heartbeat.checksum === undefined
   }
 
+  /** The revision of a node's table at its last heartbeat; 0 if unknown. */
+  revisionOf(node: NodeId): number {
+    return this.#heard.get(node)?.heartbeat.revision ?? 0
+  }
+
   failingJobsOf(node: NodeId): readonly string[] {
     return this.#heard.get(node)?.heartbeat.unseen ?? []
   }

@@ -9,6 +9,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { count, object, text } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+import { withShardsOf } from '../../cluster/placement/plan-splits.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
@@ -193,7 +194,8 @@ export class LocalTable {
     return this.#decoded.table
   }
 
-  #adopt(table: ClusterTable): void {
+  #adopt(given: ClusterTable): void {
+    const table = this.#table === null ? given : withShardsOf(given, this.#table)
     // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
     const isStale = table.hive === this.#table?.hive ? table.revision <= this.#table.revision : this.#table !== null && this.#isKept
     if (isStale) return

@@ -78,7 +78,7 @@ export class LostTable {
       this.#elsewhereMs = this.#clock.monotonicMs()
       this.#hasWarned = false
       // NATS has lost the latest changes. An empty change writes this node's newer table back.
-      if (found.revision < own.revision) await localTable.change(() => ({}), 0)
+      if (found.revision < own.revision || found.rows.length < own.rows.length) await localTable.change(() => ({}), 0)
       return
     }
     if (!this.#hasWarned) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore

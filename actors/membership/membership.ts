@@ -93,6 +93,14 @@ export interface Membership {
   promote(shard: ShardId): Promise<void>
   /** Changes a shard's logs in the table (cluster/placement/later-logs.ts). @param step returns null if no change is necessary. */
   changeLogs?(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
+  /** Adds the shard that a split has created (cluster/placement/plan-splits.ts). @param step returns null if no change is necessary. */
+  addShard(step: (table: ClusterTable) => Partial<ClusterTable> | null): Promise<void>
+  /** Makes the hive split its shards until it has this many. Throws BAD_REQUEST if it cannot. */
+  reshard(shards: number): Promise<void>
+  /** The revision of a node's table at its last heartbeat. */
+  revisionOf(node: NodeId): number
+  /** Reads the table from NATS. Throws UNAVAILABLE. */
+  refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through it; otherwise undefined. */
   readonly here?: readonly NodeId[] | undefined
   /** Sets the function that queries the other members by HTTP while this node is partitioned. */

@@ -4,6 +4,7 @@ import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
+import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import {
@@ -302,6 +303,22 @@ export class NodeMembership implements Membership {
 
   changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
     return this.#changeRow(shard, step)
+  }
+
+  addShard(step: (table: ClusterTable) => Partial<ClusterTable> | null): Promise<void> {
+    return this.#localTable.change(step, changeDeadlineMs)
+  }
+
+  reshard(shards: number): Promise<void> {
+    return this.#localTable.change((table) => withWantedShards(table, shards), changeDeadlineMs)
+  }
+
+  revisionOf(node: NodeId): number {
+    return node === this.number ? this.table.revision : this.#liveness.revisionOf(node)
+  }
+
+  async refresh(): Promise<void> {
+    await this.#localTable.refresh()
   }
 
   /** Marks a node to leave once others have its shards and work. Throws NOT_FOUND, or BAD_REQUEST for the last member. */

@@ -84,16 +84,7 @@ type Coordinated = {
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
-export function queryRequests({
-  head,
-  blocks,
-  hinted,
-  pages,
-  setup,
-  shards: own,
-  queryMemory,
-  queried,
-}: WorkerState): Handlers<QueryOperation> {
+export function queryRequests({ head, blocks, hinted, pages, queryMemory, queried }: WorkerState): Handlers<QueryOperation> {
   /** Queries that wait for their next request. */
   const coordinated = new Map<number, Coordinated>()
   const sourceOf = (
@@ -126,15 +117,13 @@ export function queryRequests({
       const view = head.views.open()
       try {
         const budget = budgetOf(request, context.memory, view, context)
-        const { shards } = context
-        const isMeant = (shard: number): boolean => own.has(shard) && (shards === null || shards[shard] === 1)
+        const { total, isMeant } = blocks.hashFilter(context.shards)
         const local = sourceOf(view, context)
         const packed: ReturnType<typeof packLeafResult>[] = []
         for (const [i, leaf] of leaves.entries()) {
           queried.queried(leaf.matchers)
           const elsewhere = remote?.[i] ?? []
-          const source =
-            elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, setup.shardsTotal, isMeant)], localFromMs?.[i])
+          const source = elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
           const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
           const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
           const result = yield* pushdownSteps(leaf, plain, budget)

@@ -3,9 +3,11 @@
 // record. Each publisher (one run of a node that writes to the log) has its own refs.
 import { growTo } from '../../src/base/grow-column.ts'
 import { taggedReplica, untagged } from '../../src/model/replica-tag.ts'
+import { hashOfLabelBytes } from '../../protocols/bus/shard-numbers.ts'
 import type { HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
+import { modulusOfRecord } from '../../protocols/bus/write-batch.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../storage-shard/shared/replica-verdicts.ts'
 
@@ -23,7 +25,8 @@ export interface SeriesKeeper {
   remove(series: number): void
 }
 
-type Publisher = PublisherRefs & { sequence: number; refused: Set<number> | null }
+/** `hashes`: in a hive, the lowest bits of the placement hash of each ref. */
+type Publisher = PublisherRefs & { hashes: Uint8Array; sequence: number; refused: Set<number> | null }
 
 const nothing: ReadonlySet<number> = new Set()
 
@@ -31,7 +34,7 @@ export class AnnouncedSeries {
   readonly #keeper: SeriesKeeper
   readonly #publishers = new Map<number, Publisher>()
   /** The publisher of the last accepted record. */
-  #current: Publisher = { refs: new Uint32Array(0), sequence: 0, refused: null }
+  #current: Publisher = { refs: new Uint32Array(0), hashes: new Uint8Array(0), sequence: 0, refused: null }
   readonly #isShared: boolean
   /**
    * A node of a hive resends an unacknowledged record with the odd sequence number that follows the original's. If the last accepted record
@@ -39,8 +42,15 @@ export class AnnouncedSeries {
    * already. Null for any other record.
    */
   again: ReadonlySet<number> | null = null
+  readonly #shard: number
+  /** The largest modulus in the log so far. As in the storage, series of other shards are ignored from that record on. */
+  #modulus: number
+  /** Whether the last record was made before the last split, so that its unknown refs are those of other shards. */
+  isWide = false
 
-  constructor(keeper: SeriesKeeper, isShared = false) {
+  constructor(keeper: SeriesKeeper, isShared = false, { shard = 0, modulus = 1 } = {}) {
+    this.#shard = shard
+    this.#modulus = modulus
     this.#keeper = keeper
     this.#isShared = isShared
   }
@@ -48,6 +58,16 @@ export class AnnouncedSeries {
   /** For the publisher of the last accepted record: ref → series + 1; 0 if not announced. */
   get refs(): Uint32Array {
     return this.#current.refs
+  }
+
+  /** Must be called for each record of the log, including duplicates, before it is handled. */
+  followSplit(record: Uint8Array): void {
+    const modulus = modulusOfRecord(record)
+    this.isWide = modulus < this.#modulus
+    if (modulus <= this.#modulus) return
+    this.#modulus = modulus
+    for (const { refs, hashes } of this.#publishers.values())
+      for (let ref = 0; ref < hashes.length; ref++) if (hashes[ref]! % modulus !== this.#shard) this.#forget(refs, ref)
   }
 
   /** Returns false for a duplicate record, and for one from before the last restart of its node. After a restart, a node has no refs. */
@@ -80,7 +100,7 @@ export class AnnouncedSeries {
       this.#clear(publisher)
       this.#publishers.delete(other)
     }
-    const made = { refs: new Uint32Array(1024), sequence: 0, refused: null }
+    const made = { refs: new Uint32Array(1024), hashes: new Uint8Array(0), sequence: 0, refused: null }
     this.#publishers.set(id, made)
     return made
   }
@@ -93,6 +113,11 @@ export class AnnouncedSeries {
       if (ref >= current.refs.length) current.refs = growTo(current.refs, Math.max(ref + 1, current.refs.length * 2))
       this.#forget(current.refs, ref)
       setReplica(current, ref, untagged(bytes, from, to) === from ? 0 : taggedReplica(bytes, from))
+      if (this.#isShared) {
+        if (ref >= current.hashes.length) current.hashes = growTo(current.hashes, current.refs.length)
+        current.hashes[ref] = hashOfLabelBytes(bytes, from, to)
+        if (this.#modulus > 1 && current.hashes[ref] % this.#modulus !== this.#shard) return
+      }
       current.refs[ref] = this.#keeper.add(bytes, from, to) + 1
     })
   }

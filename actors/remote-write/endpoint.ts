@@ -145,7 +145,8 @@ export class Endpoint {
         series.remove(one, this.#appendedMs)
       },
     }
-    this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared))
+    const own = { shard: log.shardShown ?? 0, modulus: log.modulus ?? 1 }
+    this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared, own))
     const from = bases.map(({ offset }) => offset + 1)
     // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for another series.
     return new LogMerge(log, from, logger, (shard, records) => records > 1 && this.#announced[shard]!.clear())
@@ -281,6 +282,7 @@ export class Endpoint {
         if (!this.#announced[shard]!.accepts(publisher, sequence)) continue
         for (const record of records) {
           if (this.#stopping) return
+          this.#announced[shard]!.followSplit(record)
           const batch = decodeWriteBatch(record, columns)
           this.#announced[shard]!.announce(batch)
           this.#noteTimes(this.#announced[shard]!, batch, null)
@@ -331,6 +333,7 @@ export class Endpoint {
     const announced = this.#announced[shard]!
     this.#sinceTurn += 50
     const isNew = offset >= this.#at[shard * 2]!
+    announced.followSplit(bytes)
     if (announced.accepts(publisher, sequence)) {
       let batch: WriteBatch
       try {
@@ -394,7 +397,7 @@ export class Endpoint {
     const { refs, times, startTimes, bits, length, histograms } = batch
     const late: number[] = []
     const exemplars = this.#exemplarsOf(batch)
-    const known = this.#announced[shard]!.refs
+    const { refs: known, isWide } = this.#announced[shard]!
     const series = this.#series
     const filter = new SampleFilter(options, series, this.#stateless, clock.nowMs())
     const { oldestMs } = filter
@@ -404,7 +407,7 @@ export class Endpoint {
     for (let i = 0; i < length; i++) {
       const one = (known[refs[i]!] ?? 0) - 1
       if (one < 0) {
-        unknown++
+        if (!isWide) unknown++
         continue
       }
       if (verdicts !== null && verdicts[i] === verdict.duplicate) continue
@@ -543,7 +546,7 @@ export class Endpoint {
     histograms.forEach((sample, i) => {
       const { ref, timeMs, startTimeMs, histogram } = sample
       const one = (this.#announced[shard]!.refs[ref] ?? 0) - 1
-      if (one < 0) return drop('unintentionally_dropped_series')
+      if (one < 0) return this.#announced[shard]!.isWide ? undefined : drop('unintentionally_dropped_series')
       if (verdicts?.[length + i] === verdict.duplicate) return
       if (timeMs > series.newest[one]!) series.newest[one] = timeMs
       else if (!this.#takesLate(shard, length + i, timeMs, series.newest[one]!, batch, late)) return

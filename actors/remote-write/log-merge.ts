@@ -11,6 +11,8 @@ export type SendableLog = Pick<Log, 'read' | 'end'> &
     isShared?: boolean
     /** If one shard of a hive is presented as a single-shard log, this is its real number, for log messages. */
     shardShown?: number
+    /** The modulus of that shard at the start of its log, if a split has created it. */
+    modulus?: number
     /** The poll interval at the end of the log. */
     pollMs?: number
     /** Up to this offset, the receiver may already have some of the samples. A request that it rejects is split and sent again. */

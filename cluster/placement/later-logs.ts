@@ -19,13 +19,14 @@ export function withNewLog(row: TableRow, node: NodeId, lost: number, next: Late
 /** Bases the newest log on the shorter replica of `node`, because the original base is lost or down. Null if the log was replaced. */
 export function withBase(row: TableRow, node: NodeId, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
-  const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged } = row.logs!.at(-1)!
+  const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged, splitMs } = row.logs!.at(-1)!
   const down = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
   return {
     ...row,
     logs: row.logs!.with(-1, {
       first,
       base,
+      ...(splitMs !== undefined && { splitMs }),
       gone: before === undefined || gone === undefined ? (gone ?? before) : sumOf([before, gone]),
       owed: owed === undefined ? owedBefore : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
       stray: down.length === 0 ? undefined : { nodes: down, base: Math.max(baseBefore, diverged?.base ?? 0) },

@@ -8,17 +8,18 @@
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
-import type { NodeId, Offset } from '../../src/model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { modulusOf } from './shard-numbers.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
 const formatOfLaterLogs = 2
-/** The format of a hive that has `foundedMs`, and with it streams and subjects of its own. */
+/** The format of a hive that has `foundedMs`, and with it streams and subjects of its own, or that has `split`. */
 export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
 
 /** Formats of the log's records, and of requests, that some releases cannot apply. */
-export const recordFormats = { replicaTags: 2, leafOperations: 2, targetCounts: 2, newest: 2 } as const
+export const recordFormats = { replicaTags: 2, splits: 2, leafOperations: 2, targetCounts: 2, newest: 2 } as const
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
@@ -59,6 +60,8 @@ export type LaterLog = Readonly<{
   owed?: OwedSamples | undefined
   /** The diverged replicas. */
   stray?: DivergedReplicas | undefined
+  /** The time of the split, if the log does not replace a lost one but is the first of a new shard. It continues its parent's log. */
+  splitMs?: number | undefined
 }>
 export type TableRow = Readonly<{
   /** Nodes with an in-sync replica. The first living one is the shard leader. */
@@ -87,6 +90,8 @@ export type ClusterTable = Readonly<{
   copies: number
   nodes: readonly ClusterNode[]
   rows: readonly TableRow[]
+  /** The number of shards that the hive was founded with, and the number that it should have. Missing until these first differ. */
+  split?: Readonly<{ from: number; to: number }> | undefined
   work: readonly NodeId[]
 }>
 
@@ -111,6 +116,7 @@ const laterLogs = list(
     gone: withDefault<GoneRecords | undefined>(gone, undefined),
     owed: withDefault<OwedSamples | undefined>(owed, undefined),
     stray: withDefault<DivergedReplicas | undefined>(object({ nodes: list(count), base: count }), undefined),
+    splitMs: withDefault<number | undefined>(count, undefined),
   }),
 )
 const row = object({
@@ -128,11 +134,13 @@ const table = object({
   copies: count,
   nodes: list(node),
   rows: list(row),
+  split: withDefault<ClusterTable['split']>(object({ from: count, to: count }), undefined),
   work: list(count),
 })
 
 export function encodeTable(value: ClusterTable): Uint8Array {
-  if (value.foundedMs !== undefined) return utf8Bytes(JSON.stringify({ ...value, needs }))
+  if (value.foundedMs !== undefined || value.split !== undefined)
+    return utf8Bytes(JSON.stringify({ ...value, format: Math.max(value.format, tableFormat), needs }))
   const hasLaterLogs = value.rows.some(({ logs }) => logs !== undefined)
   return utf8Bytes(JSON.stringify(hasLaterLogs ? { ...value, format: formatOfLaterLogs } : value))
 }
@@ -184,15 +192,30 @@ export function allRead({ nodes }: ClusterTable, format: number): boolean {
 }
 
 /** The memory for the series of one shard, on the node that has the least for each of its replicas; null if a member has no limits yet. */
-export function shardHeadBytes({ nodes, rows }: ClusterTable): number | null {
+export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0): number | null {
+  // While shards split, some have twice the series of others.
+  const sizeOf = (other: ShardId): number => modulusOf(shard, rows.length) / modulusOf(other, rows.length)
   let least = Infinity
   for (const { number, state: its, headBytes } of nodes) {
     if (its === 'left') continue
     if (headBytes === undefined) return null
-    const replicas = rows.filter(({ ready, learning }) => ready.includes(number) || learning.includes(number)).length
+    const replicas = rows.reduce(
+      (sum, { ready, learning }, i) => sum + (ready.includes(number) || learning.includes(number) ? sizeOf(i) : 0),
+      0,
+    )
     if (headBytes > 0 && replicas > 0) least = Math.min(least, headBytes / replicas)
   }
   return least
+}
+
+/** The number of shards that the hive was founded with. */
+export function firstShardsOf({ split, rows }: ClusterTable): number {
+  return split?.from ?? rows.length
+}
+
+/** The number of shards, for requests to other nodes; undefined if the hive has never split. */
+export function totalOf({ split, rows }: ClusterTable): number | undefined {
+  return split === undefined ? undefined : rows.length
 }
 
 export function nodeOf(from: ClusterTable, number: NodeId): ClusterNode | undefined {

@@ -20,6 +20,8 @@ export type PeerRequest =
       operation: string
       question: unknown
       shards: readonly ShardId[]
+      /** The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split. */
+      total?: number | undefined
       /** For each of `shards`, the offset that the replica must have applied before it responds. */
       offsets: readonly Offset[]
       /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
@@ -95,7 +97,7 @@ export type HintRequest = Readonly<{
 }>
 
 /** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
-export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; startMs: number; endMs: number }>
+export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; total?: number; startMs: number; endMs: number }>
 
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>

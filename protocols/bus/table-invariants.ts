@@ -1,14 +1,16 @@
 // The invariants of the hive's table, as assertions. A node checks them before it writes or accepts a table, so a bug cannot spread to the
 // other nodes, and every run of the simulator tests them. docs/internals/replication.md explains why each one matters.
 import { assert } from '../../src/base/assert.ts'
-import { nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
+import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
 
 const isDistinct = (numbers: readonly number[]): boolean => new Set(numbers).size === numbers.length
 
 /** What holds for every table, whichever version wrote it. */
-export function assertTable({ nodes, rows }: ClusterTable): void {
+export function assertTable({ nodes, rows, split }: ClusterTable): void {
   assert(isDistinct([0, ...nodes.map(({ number }) => number)]), 'the numbers of nodes are not distinct and positive')
-  assert(rows.length > 0 && (rows.length & (rows.length - 1)) === 0, `${rows.length} shards are not a power of two`)
+  const { from, to } = split ?? { from: rows.length, to: rows.length }
+  for (const shards of [from, to]) assert(shards > 0 && (shards & (shards - 1)) === 0, `${shards} shards are not a power of two`)
+  assert(from <= rows.length && rows.length <= to, `${rows.length} shards are not between ${from} and ${to}`)
   for (const [shard, { ready, learning, partial = [], logs = [] }] of rows.entries()) {
     assert(isDistinct([...ready, ...learning]) && isDistinct(partial), `shard ${shard}: a node is listed twice`)
     assert(
@@ -22,7 +24,8 @@ export function assertTable({ nodes, rows }: ClusterTable): void {
 export function assertChange(before: ClusterTable, next: ClusterTable): void {
   assertTable(next)
   assert(next.hive === before.hive && next.foundedMs === before.foundedMs, 'the identity of the hive has changed')
-  assert(next.rows.length === before.rows.length, 'the number of shards has changed')
+  assert(firstShardsOf(next) === firstShardsOf(before), 'the number of shards has changed without a split')
+  assert([0, 1].includes(next.rows.length - before.rows.length), 'shards were removed, or several were added at once')
   for (const { number, incarnation } of next.nodes) {
     const epoch = nodeOf(before, number)?.incarnation?.epoch ?? 0
     assert((incarnation?.epoch ?? 0) >= epoch, `node ${number}: an older incarnation has replaced ${epoch}`)

@@ -3,7 +3,8 @@
 //   ┌ header 64 B ┬ values ┬ times ┬ refs ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┬ start times ┐
 //
 //   header   0 u32 magic "PWB2"   4 u32 flags (1: times are plain f64[n], 2: refs are plain u32[n], 4: stale series are to be cut,
-//                  8: announcements are dated, 16: the record has waited on its writer's disk, 32: clock check)   8 u32 samples n
+//                  8: announcements are dated, 16: the record has waited on its writer's disk, 32: clock check;
+//                  bits 8–11: log2 of the modulus of the shard, if that has split)   8 u32 samples n
 //           12 u32 value bytes   16 f64 appendedMs   24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 start time bytes
 //           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
 //   values, times, refs   packed, see batch-columns.ts
@@ -37,6 +38,7 @@ const cutsStaleSeries = 4
 const announcementsAreDated = 8
 const isSpooled = 16
 const checksClock = 32
+const modulusShift = 8
 /**
  * Sizes in msgpack, which repeats the names of all fields: of a histogram without its lists, of a span,
  * and of any other item without its texts.
@@ -95,6 +97,19 @@ export function isClockCheck(record: Uint8Array): boolean {
     view.getUint32(0, true) === magic &&
     (view.getUint32(4, true) & (checksClock | isSpooled)) === checksClock
   )
+}
+
+/** Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica with a smaller one splits before it. */
+export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  view.setUint32(4, view.getUint32(4, true) | (Math.log2(modulus) << modulusShift), true)
+  return record
+}
+
+/** The modulus that a record is marked with, or 1. In a shard with a larger one, the record may have series of other shards. */
+export function modulusOfRecord(record: Uint8Array): number {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  return record.length >= headerBytes && view.getUint32(0, true) === magic ? 1 << ((view.getUint32(4, true) >> modulusShift) & 15) : 1
 }
 
 /** Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing. */

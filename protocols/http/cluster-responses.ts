@@ -49,6 +49,8 @@ export type ClusterStatus = Readonly<{
   nodes: readonly ClusterNodeStatus[]
   /** For each shard, the names of nodes. */
   shards: readonly Readonly<{ ready: readonly string[]; copying: readonly string[] }>[]
+  /** Larger than the number of shards while these are splitting. */
+  shardsWanted: number
   /** Whether every shard has all its replicas on the intended nodes, and no replica is being moved. */
   settled: boolean
   /** Descriptions of what remains to be done until `settled`. */

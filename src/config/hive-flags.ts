@@ -1,5 +1,5 @@
 // Flags of `promhive serve` for members of a hive. Only the first one is required.
-import { int, onlyIn, size, text } from './flag-table.ts'
+import { bool, int, onlyIn, size, text } from './flag-table.ts'
 
 export const hiveFlagTable = onlyIn('server', {
   'cluster.nats': text(
@@ -24,6 +24,10 @@ export const hiveFlagTable = onlyIn('server', {
   'cluster.shards': int(
     '16',
     'Number of shards, a power of two up to 256. Used only by a node that founds a hive with an empty data directory.',
+  ),
+  'cluster.auto-split': bool(
+    'true',
+    'Split the shards when the nodes have outnumbered them for 30 minutes, or one has had over 2 million series for 3 hours. To prevent this, give all nodes --no-cluster.auto-split.',
   ),
   'cluster.nats-credentials': text(
     { initial: '', placeholder: '<file>' },

@@ -34,11 +34,12 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
     new ServerHome({ config: '', flags, listen: `127.0.0.1:${await freePort()}` }),
     new ServerHome({ config: '', flags, listen: `127.0.0.1:${await freePort()}` }),
   ]
-  const hive = ['--cluster.shards=4', '--cluster.replicas=1']
+  // More shards than the server has that starts on the backup
+  const hive = ['--cluster.shards=16', '--cluster.replicas=1']
   const [a, b] = [await start(homes[0], '--cluster.name=a', ...hive), await start(homes[1], '--cluster.name=b', ...hive)]
   await until(
     'both nodes have shards',
-    async () => (await a.api('cluster')).nodes.filter(({ shards }) => shards === 2).length === 2,
+    async () => (await a.api('cluster')).nodes.filter(({ shards }) => shards === 8).length === 2,
     60_000,
   )
   await until('the hive has settled', async () => (await a.api('cluster')).settled, 60_000)

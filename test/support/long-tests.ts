@@ -10,7 +10,8 @@ export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/e2e/dashboard-{editing,viewing}.test.ts': 'a browser that waits for polls and outages',
   'test/sim/soak.test.ts': 'a day of samples',
-  'test/e2e/{hive,native-histograms}.test.ts': 'the twin test covers these events',
+  'test/sim/hive-split{,-races}.test.ts': 'scripts/splits.txt and the twin test split shards too',
+  'test/e2e/{hive,hive-split,native-histograms}.test.ts': 'the twin test covers these events',
   'test/e2e/{chart-pods,hive-script}.test.ts': 'chart.test.ts and chaos.test.ts start hives too',
   'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }

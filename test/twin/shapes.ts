@@ -13,7 +13,7 @@ import { commonFlags } from './reference.ts'
 export type Files = Readonly<Record<string, string>>
 /** Launchers of the program that is tested, and of the one that runs until the upgrade. */
 export type Programs = Readonly<{ current: string; released: string }>
-export type Event = 'upgrade' | 'restart' | 'kill' | 'compaction' | 'restore' | 'join' | 'drain' | 'upload'
+export type Event = 'upgrade' | 'restart' | 'kill' | 'compaction' | 'restore' | 'join' | 'drain' | 'reshard' | 'upload'
 
 const waitMs = 120_000
 
@@ -153,6 +153,7 @@ export abstract class Shape {
 
   async join(): Promise<void> {}
   async drain(): Promise<void> {}
+  async reshard(): Promise<void> {}
   /** @param _newestMs time of the newest sample. */
   async upload(_newestMs: number): Promise<void> {}
 
@@ -261,6 +262,14 @@ class Hive extends Shape {
       (await node.server.api('cluster')).nodes.every(({ name, state }) => name !== nameOf(node) || state === 'left')
     await until('the node has left', hasLeft, waitMs, 100)
     await this.retire(node, 'SIGTERM')
+    await this.settled()
+  }
+
+  override async reshard(): Promise<void> {
+    const { length } = (await this.server.api('cluster')).shards
+    await post(this.server, '/api/v1/cluster/reshard', { shards: String(2 * length) })
+    const hasSplit = async ({ server }: Node): Promise<boolean> => (await server.api('cluster')).shards.length === 2 * length
+    for (const node of this.nodes) await until('the shards have split', () => hasSplit(node), waitMs, 100)
     await this.settled()
   }
 

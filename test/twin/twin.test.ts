@@ -33,7 +33,7 @@ function drawnPlan(seed: number) {
   const rng = seededRng(seed).fork().fork()
   const series = Number(env['TWIN_SERIES'] ?? Math.round(5000 * 40 ** (rng.next() ** 2)))
   const size = { series, samples: 400_000 + series * 10, hours: 24 + 2 * rng.below(5) }
-  const liveEvents = [['restart'], ['kill'], ['join', 'drain'], ['restore']][rng.below(4)]
+  const liveEvents = [['restart'], ['kill'], ['join', 'reshard', 'drain'], ['restore']][rng.below(4)]
   return { ...common, seed, size, drawn: 4, isThorough: true, liveEvents }
 }
 

@@ -94,7 +94,7 @@ class Twin {
     const others = this.#plan.isThorough
       ? [['compaction', 'join', 'upload'], ...shuffled(rng, [['restore'], ['deletion']]), ['drain', 'upload', late]]
       : [['compaction', 'join', 'upload', 'drain']]
-    const rounds = [['deletion', early], ...others]
+    const rounds = [['deletion', 'reshard', early], ...others]
     for (const [i, events] of rounds.entries()) {
       await this.#write(history.startMs + (history.endMs - history.startMs) * (i === rounds.length - 1 ? 1 : writtenShares[i]))
       await this.#apply(events)

@@ -10,8 +10,9 @@ export interface RecordLog {
 export type AppenderOptions = Readonly<{
   log: RecordLog
   clock: Clock
-  /** A power of two. */
   shards: number
+  /** The number of shards before any split, a power of two. Default: `shards`. */
+  firstShards?: number
   publisher: number
   /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
   lingerMs: number
@@ -30,6 +31,8 @@ export type AppenderOptions = Readonly<{
   resendsFrom?: (shard: number) => number
   /** Requests that all open series of a shard are announced again before its next record. */
   announceAgain?: (shard: number) => void
+  /** Called for a record of an unresponsive shard, before its callers stop waiting for an ack. */
+  beforeUnacked?: (shard: number) => Promise<void>
   /** Why writes other than scrapes are currently rejected; null if they are accepted. */
   refusal?: () => string | null
   /**

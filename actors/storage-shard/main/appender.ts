@@ -8,23 +8,25 @@
 import { assert } from '../../../src/base/assert.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { growTo } from '../../../src/base/grow-column.ts'
 import { limits } from '../../../src/base/limits.ts'
 import type { AppendResult, Appender, HistogramSample, SampleBatch, SeriesHandle } from '../../../src/model/appender.ts'
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 import type { Matcher } from '../../../src/model/matcher.ts'
+import { hiveShardsMax, modulusOf, parentOf, powerOfTwoBelow, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
 import { untilMark } from '../../../src/ports/clock.ts'
-import type { AppendOutcome } from '../../../cluster/ports.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
-import { failIfTooOld, giveBackRefs, leave, newOutbox, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
+import { beginPart, childOutbox, endPart, failIfTooOld, failQueue, giveBackRefs, leave, newOutbox, takeRef } from './shard-outbox.ts'
+import type { RecordWaiter, Sealed, ShardOutbox } from './shard-outbox.ts'
 import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 import { counted } from '../shared/counts.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
-import { decodeWriteBatch, markClockCheck, WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import { markClockCheck, markModulus, WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 
 export type { RecordLog }
 
@@ -39,7 +41,11 @@ const forcedCheckEveryMs = 30_000
 export class LogAppender implements Appender {
   readonly limits: WriterLimits
   readonly #options: AppenderOptions
-  readonly #outboxes: readonly ShardOutbox[]
+  readonly #outboxes: ShardOutbox[]
+  /** By handle: the lowest bits of the series' placement hash. */
+  #hashes = new Uint16Array(0)
+  /** By these bits: the outbox of the shard that has the series now. */
+  #routes: readonly ShardOutbox[] = []
   readonly #shardBits: number
   readonly #labels = new ByteWriter(1024)
   /** Creation time of the newest series. */
@@ -67,14 +73,52 @@ export class LogAppender implements Appender {
   }
 
   constructor(options: AppenderOptions) {
-    assert((options.shards & (options.shards - 1)) === 0, `${options.shards} shards are not a power of two`)
+    const { firstShards = options.shards } = options
+    assert((firstShards & (firstShards - 1)) === 0, `${firstShards} shards are not a power of two`)
     this.#options = options
     this.#sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
     this.#shardBits = 31 - Math.clz32(options.shards)
     this.limits = new WriterLimits(options.clock, this.#shardBits)
-    this.#outboxes = Array.from({ length: options.shards }, (_, shard) =>
+    this.#outboxes = Array.from({ length: powerOfTwoBelow(options.shards) }, (_, shard) =>
       newOutbox(shard, options.resendsFrom !== undefined, options.recordBytesMax),
     )
+    this.#route()
+    while (this.shards < options.shards) this.split()
+  }
+
+  get shards(): number {
+    return this.#outboxes.length
+  }
+
+  #route(): void {
+    const length = Math.max(hiveShardsMax, this.shards)
+    this.#routes = Array.from({ length }, (_, hash) => this.#outboxes[shardOfHash(hash, this.shards)]!)
+  }
+
+  #outboxOf(handle: SeriesHandle): ShardOutbox {
+    return this.#routes[this.#hashes[handle]!]!
+  }
+
+  /**
+   * Follows a split of the hive's next shard. Handles stay valid, and pending appends also wait for the child.
+   * @returns the sequence of the parent's first record that the child gets from this appender.
+   */
+  split(): number {
+    const child = this.shards
+    const parent = this.#outboxes[parentOf(child)]!
+    while (!parent.builder.empty) this.#seal(parent)
+    const outbox = childOutbox(parent, child, modulusOf(child, child + 1), this.#options.recordBytesMax)
+    for (const { bytes } of outbox.queue) this.#outstandingBytes += bytes.length
+    this.#outboxes.push(outbox)
+    this.#route()
+    this.#schedule(false)
+    return outbox.queue[0]?.sequence ?? outbox.sequence + 1
+  }
+
+  /** Marks a record with its shard's modulus, if the shard has split. */
+  #marked(bytes: Uint8Array, shard: number): Uint8Array {
+    const modulus = modulusOf(shard, this.shards)
+    return modulus > (this.#options.firstShards ?? this.#options.shards) ? markModulus(bytes, modulus) : bytes
   }
 
   /** Series are exempt from limits, unless they are opened through `lingering` or `receiving`. */
@@ -95,11 +139,14 @@ export class LogAppender implements Appender {
   }
 
   #open(labels: ByteWriter, isExempt: boolean): SeriesHandle {
-    const outbox = this.#outboxes[placementHash(labels) & (this.#options.shards - 1)]!
+    const hash = placementHash(labels) & (this.#routes.length - 1)
+    const outbox = this.#routes[hash]!
     const ref = takeRef(outbox, this.#options.clock)
     // every series gets a later time than the one before, even while the clock stands still or is set back
     this.#createdUs = Math.max(this.#createdUs + 1, this.#options.clock.nowMs() * 1000)
     const handle = this.limits.handleOf(outbox.shard, ref)
+    if (handle >= this.#hashes.length) this.#hashes = growTo(this.#hashes, 2 * (handle + 1))
+    this.#hashes[handle] = hash
     this.limits.opened(handle, outbox.sequence + 1, isExempt)
     outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
     if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
@@ -107,7 +154,7 @@ export class LogAppender implements Appender {
   }
 
   release(handle: SeriesHandle): void {
-    const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
+    const outbox = this.#outboxOf(handle)
     const ref = handle >>> this.#shardBits
     outbox.builder.release(ref)
     outbox.released.push(ref)
@@ -143,7 +190,7 @@ export class LogAppender implements Appender {
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject)
       for (const outbox of this.#outboxes) {
-        this.#part(outbox, pending)
+        beginPart(outbox, pending)
         outbox.builder.addDeletion({ matchers, startMs, endMs })
       }
       pending.sealed = true
@@ -157,7 +204,7 @@ export class LogAppender implements Appender {
       const pending = this.#pending(resolve, reject)
       for (const outbox of this.#outboxes) {
         if (!isMeant(outbox.shard)) continue
-        this.#part(outbox, pending)
+        beginPart(outbox, pending)
         outbox.builder.cutStaleSeries()
       }
       pending.sealed = true
@@ -209,8 +256,8 @@ export class LogAppender implements Appender {
     pending.appended += batch.length
     this.exemplarsAppended += batch.exemplars?.length ?? 0
     for (const { handle, ...exemplar } of batch.exemplars ?? []) {
-      const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
-      this.#part(outbox, pending)
+      const outbox = this.#outboxOf(handle)
+      beginPart(outbox, pending)
       outbox.builder.addExemplar({ ref: handle >>> this.#shardBits, ...exemplar })
       if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
     }
@@ -218,8 +265,6 @@ export class LogAppender implements Appender {
 
   /** Floats and histograms in any order, with their own times and start times. */
   #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
-    const outboxes = this.#outboxes
-    const mask = this.#options.shards - 1
     const bits = this.#shardBits
     const { handles, times, timeMs, length, histograms = [] } = batch
     const addHistogram = (index: number): void => this.#addHistogram(histograms[index]!, pending)
@@ -231,8 +276,8 @@ export class LogAppender implements Appender {
       let end = i + 1
       if (order === null && startTimes === null) while (end < length && end - i < runMax && handles[end] === handle) end++
       else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
-      const outbox = outboxes[handle & mask]!
-      if (outbox.owner !== pending) this.#part(outbox, pending)
+      const outbox = this.#outboxOf(handle)
+      if (outbox.owner !== pending) beginPart(outbox, pending)
       if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
       const { builder } = outbox
       const before = builder.length
@@ -246,13 +291,13 @@ export class LogAppender implements Appender {
 
   /** The fast path for a typical scrape: floats with one timestamp, each of a different series. It saves a seventh of the time. */
   #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
-    const outboxes = this.#outboxes
-    const mask = this.#options.shards - 1
+    const routes = this.#routes
+    const hashes = this.#hashes
     const bits = this.#shardBits
     for (let i = 0; i < length; i++) {
       const handle = handles[i]!
-      const outbox = outboxes[handle & mask]!
-      if (outbox.owner !== pending) this.#part(outbox, pending)
+      const outbox = routes[hashes[handle]!]!
+      if (outbox.owner !== pending) beginPart(outbox, pending)
       const { builder } = outbox
       builder.add(handle >>> bits, timeMs, values[i]!)
       if ((builder.length & 0x3fff) === 0 && builder.byteLength > this.#sealBytes) this.#seal(outbox)
@@ -260,8 +305,8 @@ export class LogAppender implements Appender {
   }
 
   #addHistogram({ handle, timeMs, histogram, startTimeMs }: HistogramSample, pending: PendingAppend): void {
-    const outbox = this.#outboxes[handle & (this.#options.shards - 1)]!
-    this.#part(outbox, pending)
+    const outbox = this.#outboxOf(handle)
+    beginPart(outbox, pending)
     const started = this.#options.storesStartTimes === true ? (startTimeMs ?? 0) : 0
     outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: started, histogram })
     outbox.histograms++
@@ -270,29 +315,10 @@ export class LogAppender implements Appender {
     if (outbox.builder.byteLength > this.#sealBytes) this.#seal(outbox)
   }
 
-  /** Records that the next samples of the open record belong to this append, so that rejections can be traced back to it. */
-  #part(outbox: ShardOutbox, owner: PendingAppend): void {
-    if (outbox.owner === owner) return
-    outbox.owner = owner
-    const last = outbox.parts.at(-1)
-    if (last !== undefined) {
-      last.to = outbox.builder.length
-      last.histogramTo = outbox.histograms
-    }
-    outbox.parts.push({ owner, from: outbox.builder.length, to: -1, histogramFrom: outbox.histograms, histogramTo: -1 })
-    if (!owner.lingers) outbox.isDue = true
-    outbox.lateMs = Math.max(outbox.lateMs, owner.lateMs)
-    owner.parts++
-  }
-
   #seal(outbox: ShardOutbox): void {
     // `open` seals just above the limit, so a much larger size means that announcements were carried over from failed records
     if (outbox.builder.announcementBytes > this.#sealBytes * 1.25) this.#sealAnnouncements(outbox)
-    const last = outbox.parts.at(-1)
-    if (last !== undefined) {
-      last.to = outbox.builder.length
-      last.histogramTo = outbox.histograms
-    }
+    endPart(outbox)
     const floats = outbox.builder.length
     const released = outbox.released.splice(0, outbox.builder.releaseCount)
     if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
@@ -301,7 +327,7 @@ export class LogAppender implements Appender {
     // after a restart, or after the clock was set back, the shard may hold samples from the future
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
-    outbox.queue.push({ bytes, sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
+    outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
     this.#outstandingBytes += bytes.length
     outbox.parts = []
     outbox.owner = null
@@ -317,7 +343,7 @@ export class LogAppender implements Appender {
       const sequence = ++outbox.sequence
       outbox.open?.note({ sequence, announced: part.announced(), released: [] })
       const bytes = part.encode(this.#options.clock.nowMs(), 0, this.limitsOf(outbox.shard))
-      outbox.queue.push({ bytes, sequence, parts: [], floats: 0, released: [] })
+      outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence, parts: [], floats: 0, released: [] })
       this.#outstandingBytes += bytes.length
     }
     readAnnouncements(outbox.builder.takeAnnouncements(), (ref, labels, from, to, createdUs) => {
@@ -397,7 +423,7 @@ export class LogAppender implements Appender {
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.#seal(outbox)
       }
-      const record = outbox.queue.shift()!
+      const record = (outbox.inFlight = outbox.queue.shift()!)
       const size = record.bytes.length
       const { publisher, log } = this.#options
       let result: Awaited<ReturnType<RecordLog['append']>>
@@ -407,9 +433,11 @@ export class LogAppender implements Appender {
           await this.#options.clock.sleep(100 << tries)
           result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
         }
+        if (result.kind === 'ok' && outbox.isUnresponsive) await this.#options.beforeUnacked?.(outbox.shard)
       } catch (thrown) {
         result = { kind: 'unavailable', why: String(thrown) }
       }
+      outbox.inFlight = null
       if (result.kind === 'ok') {
         this.recordsAppended++
         this.bytesAppended += size
@@ -421,8 +449,7 @@ export class LogAppender implements Appender {
         leave(record.parts)
         if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
       } else {
-        this.#outstandingBytes -= size
-        this.#failed(outbox, record, result)
+        this.#outstandingBytes -= size + failQueue(outbox, record, result)
         // carried-over announcements wait for the next append; retrying them at once would fail in a tight loop
         if (outbox.parts.length === 0) break
       }
@@ -435,7 +462,8 @@ export class LogAppender implements Appender {
     // early acks with lower offsets belong to spooled records, for which no append waits
     for (const earlier of outbox.earlyAcks.keys()) if (earlier < offset) outbox.earlyAcks.delete(earlier)
     const { parts, sequence, floats } = record
-    const waiter: RecordWaiter = { parts, sequence, floats, size, sinceMs: this.#options.clock.monotonicMs() }
+    const bytes = outbox.open === null ? null : record.bytes
+    const waiter: RecordWaiter = { parts, sequence, floats, size, bytes, sinceMs: this.#options.clock.monotonicMs() }
     const early = outbox.earlyAcks.get(offset)
     if (early !== undefined) {
       outbox.earlyAcks.delete(offset)
@@ -526,26 +554,6 @@ export class LogAppender implements Appender {
     for (const { owner } of waiter.parts) {
       owner.parts--
       owner.settle()
-    }
-  }
-
-  #failed(outbox: ShardOutbox, record: Sealed, result: Exclude<AppendOutcome, { kind: 'ok' }>): void {
-    const why = result.kind === 'tooBig' ? `a record of ${record.bytes.length} bytes is over ${result.bytesMax}` : result.why
-    const failure = new PromhiveError(
-      result.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
-      `cannot append to shard ${outbox.shard}: ${why}`,
-    )
-    // queued records may use refs that this one announced, so they fail with it, and the series are announced again
-    const failing = [record, ...outbox.queue.splice(0)]
-    for (const later of failing.slice(1)) this.#outstandingBytes -= later.bytes.length
-    for (const one of failing.reverse()) {
-      outbox.builder.carryOver(decodeWriteBatch(one.bytes))
-      outbox.released = one.released.concat(outbox.released)
-      for (const { owner } of one.parts) {
-        owner.failure = failure
-        owner.parts--
-        owner.settle()
-      }
     }
   }
 

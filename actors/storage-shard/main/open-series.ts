@@ -1,6 +1,7 @@
 // Tracks the series that this node has announced to one shard, so that they can be announced again if a new log replaces a lost one.
 // Announcements stay packed as they were sent, at about 40 bytes per series.
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
+import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
 import { WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 
 /** The series that one record announces and releases. */
@@ -16,6 +17,17 @@ export class OpenSeries {
   #bytes = 0
   /** Size after the last `tidy`. */
   #tidyBytes = 0
+  /** Set after a split, when the entries also have series of other shards. */
+  #own: Readonly<{ shard: number; modulus: number }> | null = null
+
+  /** Follows a split of the shard. Returns the child's series. */
+  split(parent: number, child: number, modulus: number): OpenSeries {
+    const ofChild = new OpenSeries()
+    for (const entry of this.#entries) ofChild.note(entry)
+    this.#own = { shard: parent, modulus }
+    ofChild.#own = { shard: child, modulus }
+    return ofChild
+  }
 
   get entries(): readonly OpenSeriesEntry[] {
     return this.#entries
@@ -66,6 +78,9 @@ export class OpenSeries {
       )
       for (const ref of released) open.delete(ref)
     }
+    const own = this.#own
+    if (own === null) return open
+    for (const [ref, { labels }] of open) if (hashOfLabelBytes(labels, 0, labels.length) % own.modulus !== own.shard) open.delete(ref)
     return open
   }
 }

@@ -21,6 +21,12 @@ export interface OtherReplicas {
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null>
   /** Whether this is a partial replica: built only from what the log still contains, while the in-sync replicas are down. */
   isPartial(shard: ShardId): boolean
+  /** Whether the table of the hive has this shard. A split creates a shard on its replicas first. */
+  isListed(shard: ShardId): boolean
+  /** Whether this node is copying or dropping its replica of a shard. */
+  isMoving(shard: ShardId): boolean
+  /** Called when a replica has split. */
+  hasSplit(): void
   /** Whether applying a shard's records may be deferred, because another node acks them and serves its queries. */
   mayWait(shard: ShardId): boolean
   /** Reads this node's on-disk copy of the records it received, from an offset on, in case NATS has lost them. Never throws. */

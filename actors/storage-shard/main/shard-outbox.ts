@@ -1,9 +1,10 @@
 // The appender's state for one shard: the record being built, the sealed records that wait to be sent, and the durable ones that await an
 // ack. It also allocates refs, the numbers by which records identify series.
+import type { AppendOutcome } from '../../../cluster/ports.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { appendAll } from '../../../src/base/append-all.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { OpenSeries } from './open-series.ts'
 import type { PendingAppend } from './pending-append.ts'
 
@@ -16,6 +17,8 @@ export type RecordWaiter = {
   readonly floats: number
   readonly size: number
   readonly sinceMs: number
+  /** In a hive, the record, which a child needs too if the shard splits before the ack. */
+  readonly bytes: Uint8Array | null
 }
 export type Sealed = Readonly<{ bytes: Uint8Array; sequence: number; parts: readonly Part[]; floats: number; released: readonly number[] }>
 
@@ -31,10 +34,13 @@ export interface ShardOutbox {
   released: number[]
   readonly queue: Sealed[]
   sending: boolean
+  /** The record that has left the queue and is not durable yet. */
+  inFlight: Sealed | null
   /** Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger. */
   isDue: boolean
   sequence: number
-  nextRef: number
+  /** Like the lists of released refs, this is shared with the shards that split off. */
+  readonly unusedRefs: { first: number }
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
   /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
@@ -75,9 +81,10 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     released: [],
     queue: [],
     sending: false,
+    inFlight: null,
     isDue: false,
     sequence: 0,
-    nextRef: 0,
+    unusedRefs: { first: 0 },
     freeRefs: [],
     quarantinedRefs: [],
     waiting: new Map(),
@@ -90,6 +97,20 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     forcedCheckMs: -Infinity,
     open: keepsSeries ? new OpenSeries() : null,
   }
+}
+
+/**
+ * The outbox of a shard that splits off. It begins with all records of the parent that are not acked, because the split may precede them in
+ * the parent's log. The child's replicas drop those that they have inherited, by their sequence numbers.
+ * The parent's builder must be empty.
+ */
+export function childOutbox(parent: ShardOutbox, child: number, modulus: number, recordBytesMax = Infinity): ShardOutbox {
+  const { sequence, unusedRefs, freeRefs, quarantinedRefs, waiting, inFlight } = parent
+  const unacked = [...waiting.values(), ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
+  const queue = unacked.map((one): Sealed => ({ bytes: one.bytes!.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore
+  for (const { parts } of queue) for (const { owner } of parts) owner.parts++
+  const open = parent.open!.split(parent.shard, child, modulus)
+  return { ...newOutbox(child, true, recordBytesMax), sequence, unusedRefs, freeRefs, quarantinedRefs, queue, open }
 }
 
 /**
@@ -106,7 +127,7 @@ export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>):
   // the clock is read last, because that costs more than the rest of opening a series
   while (freeRefs.length === 0 && quarantinedRefs.length > 0 && clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > restMs)
     appendAll(freeRefs, quarantinedRefs.shift()!.refs)
-  return freeRefs.pop() ?? outbox.nextRef++
+  return freeRefs.pop() ?? outbox.unusedRefs.first++
 }
 
 /** Makes refs reusable, in a hive after a delay. Call it once the record that releases them is durable. */
@@ -149,4 +170,45 @@ export function failIfTooOld({ parts, sinceMs }: RecordWaiter, clock: Clock, saf
       'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
     )
   }
+}
+
+/** Records that the next samples of the open record belong to this append, so that rejections can be traced back to it. */
+export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
+  if (outbox.owner === owner) return
+  outbox.owner = owner
+  endPart(outbox)
+  outbox.parts.push({ owner, from: outbox.builder.length, to: -1, histogramFrom: outbox.histograms, histogramTo: -1 })
+  if (!owner.lingers) outbox.isDue = true
+  outbox.lateMs = Math.max(outbox.lateMs, owner.lateMs)
+  owner.parts++
+}
+
+export function endPart({ parts, builder, histograms }: ShardOutbox): void {
+  const last = parts.at(-1)
+  if (last === undefined) return
+  last.to = builder.length
+  last.histogramTo = histograms
+}
+
+/**
+ * Fails a record that the log has refused. The queued records may use refs that it announced, so they fail with it, and the series are
+ * announced again. Returns the size of the queued records.
+ */
+export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<AppendOutcome, { kind: 'ok' }>): number {
+  const why = result.kind === 'tooBig' ? `a record of ${record.bytes.length} bytes is over ${result.bytesMax}` : result.why
+  const failure = new PromhiveError(
+    result.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
+    `cannot append to shard ${outbox.shard}: ${why}`,
+  )
+  const queued = outbox.queue.splice(0)
+  for (const one of [record, ...queued].reverse()) {
+    outbox.builder.carryOver(decodeWriteBatch(one.bytes))
+    outbox.released = one.released.concat(outbox.released)
+    for (const { owner } of one.parts) {
+      owner.failure = failure
+      owner.parts--
+      owner.settle()
+    }
+  }
+  return queued.reduce((sum, { bytes }) => sum + bytes.length, 0)
 }

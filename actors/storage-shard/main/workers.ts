@@ -9,9 +9,12 @@ import type { Compute, RunningWorker, WorkerEntry } from '../../../src/ports/com
 import type { Rng } from '../../../src/base/rng.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
+import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { backOffMs, restartDefault } from '../../runtime/back-off.ts'
+import { close, endReplay, newShard, type HeldShard } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
-import { closeWorker, type Operation, type SeriesHolders } from '../shared/operations.ts'
+import { splitReplica, type SplitSteps } from './replica-split.ts'
+import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
 import type { ReplicaPosition, OtherReplicas } from './other-replicas.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
@@ -46,53 +49,13 @@ export type WorkersOptions = Readonly<{
   held?: readonly number[]
   /** Called after every attempt to trim the log. */
   onTrimmed: (durationMs: number, failed: boolean) => void
-  /** Called for every applied record. */
-  onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number) => void
+  /** Called for every applied record, with the modulus that its shard has by now. */
+  onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number, modulus: number) => void
   /** Called with `headBytes` when it may have changed. */
   onHeadBytes?: (bytes: number) => void
   /** Set only in a hive. There, a gap in a log need not mean lost data, because other nodes have replicas. */
   others?: OtherReplicas
 }>
-
-/** A replay in progress. `done` is called when the records up to offset `end` are applied. */
-type Replay = { end: number; readonly done: () => void }
-
-/** The main thread's view of a shard that a worker holds. */
-type HeldShard = {
-  /**
-   * `opening`: the worker is loading the shard, or restarting. `joining`: this node is finding out where the shard's log continues. Every
-   * transition creates a new object, so that asynchronous work can detect by identity that its state has ended.
-   */
-  state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
-  /** Offset of the last applied record. */
-  applied: number
-  /** First offset of the log that the shard follows; null until the shard is open. */
-  log: number | null
-  replay: Replay | null
-  /** Called when the worker has loaded the shard. */
-  onOpened: () => void
-  /** Stops following the log. */
-  unfollow: () => void
-}
-
-function newShard(): HeldShard {
-  return { state: { kind: 'opening' }, applied: 0, log: null, replay: null, onOpened: () => {}, unfollow: () => {} }
-}
-
-/** Stops following a shard's log and wakes everything that waits for the shard. Called when it is removed or must be reopened. */
-function close(held: HeldShard): void {
-  held.state = { kind: 'opening' }
-  held.log = null
-  held.unfollow()
-  held.unfollow = () => {}
-  held.onOpened()
-  endReplay(held)
-}
-
-function endReplay(held: HeldShard): void {
-  held.replay?.done()
-  held.replay = null
-}
 
 interface Running {
   readonly index: number
@@ -114,6 +77,8 @@ export class StorageWorkers {
   readonly #stamps: SharedArrayBuffer
   readonly #labelStamps: Int32Array
   #stopping = false
+  /** The number of splits that have begun, and of those that have not ended. */
+  readonly #splits = { begun: 0, running: 0 }
   #log: Promise<ReadableLog> | null = null
   /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
   publisher = 0
@@ -138,7 +103,7 @@ export class StorageWorkers {
     this.#running = Array.from({ length: workers }, (_, index) => {
       const running: Running = {
         index,
-        shards: new Map(held.filter((shard) => shard % workers === index).map((shard) => [shard, newShard()])),
+        shards: new Map(held.filter((shard) => shard % workers === index).map((shard) => [shard, newShard(shard, setup.shardsTotal)])),
         leaving: new Map(),
         outbox: new WorkerOutbox(options.clock, (records, transfer) => this.#send(running, { kind: 'records', records }, transfer)),
         worker: null,
@@ -256,19 +221,43 @@ export class StorageWorkers {
     return this.#workerOf(shard).shards.get(shard)?.state.kind !== 'joining'
   }
 
+  /** The modulus of a shard's replica; null if this node has none, or it is splitting. */
+  modulusOf(shard: number): number | null {
+    const held = this.#workerOf(shard).shards.get(shard)
+    return held === undefined || held.splitsFrom !== null ? null : held.modulus
+  }
+
+  /** Whether a replica that has yet to split has the series of this shard, and will create its replica. */
+  awaitsSplit(shard: number): boolean {
+    for (let modulus = 1; modulus <= shard; modulus *= 2) {
+      const held = this.#workerOf(shard % modulus).shards.get(shard % modulus)
+      if ((held?.splitsFrom ?? held?.modulus) === modulus) return true
+    }
+    return false
+  }
+
+  /** Makes a TSDB snapshot of all shards. Throws UNAVAILABLE if one splits meanwhile, because the snapshot might lack its child. */
+  async snapshotTo(directory: string, skipHead: boolean): Promise<void> {
+    const { begun, running } = this.#splits
+    if (running === 0) await this.requestAll(operations.snapshotTo, { directory, skipHead })
+    if (running > 0 || this.#splits.begun !== begun)
+      throw new PromhiveError('UNAVAILABLE', 'cannot create a snapshot while shards are splitting: try again afterwards')
+  }
+
   /**
    * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that first offset.
    * Resolves when the shard has caught up.
+   * @param modulus that of an empty shard.
    */
-  async hold(shard: number, inLog = 1): Promise<void> {
+  async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
     const running = this.#workerOf(shard)
     if (running.shards.has(shard)) return
-    const held = newShard()
+    const held = newShard(shard, this.#options.setup.shardsTotal)
     running.shards.set(shard, held)
     // a worker that is being restarted opens the shard at its start
     if (running.worker === null) return
     const opened = new Promise<void>((resolve) => (held.onOpened = resolve))
-    this.#send(running, { kind: 'adopt', shard })
+    this.#send(running, { kind: 'adopt', shard, modulus })
     if (inLog !== 1) {
       await opened
       if (running.shards.get(shard) !== held) return
@@ -334,7 +323,8 @@ export class StorageWorkers {
     held.replay = { end: Infinity, done }
     for await (const record of this.#options.others!.received(shard, offset + 1)) {
       if (isOver()) return offset
-      this.#forward(running, shard, record)
+      if (this.#splitsAt(held, record)) await this.#split(running, held, shard, record)
+      else this.#forward(running, shard, record)
       offset = record.offset
     }
     if (isOver()) return offset
@@ -357,7 +347,9 @@ export class StorageWorkers {
       from,
       (record) => {
         last = record.offset
-        this.#forward(running, shard, record)
+        if (!this.#splitsAt(held, record)) return this.#forward(running, shard, record)
+        cancel()
+        void this.#split(running, held, shard, record).then((isOpen) => isOpen && this.#follow(running, log, shard, last + 1))
       },
       (why) => {
         if (running.worker !== worker || this.#stopping) return
@@ -401,6 +393,33 @@ export class StorageWorkers {
     held.unfollow = cancel
   }
 
+  #splitsAt(held: HeldShard, { bytes }: LogRecord): boolean {
+    return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
+  }
+
+  /** Splits a shard before a record, and forwards that. Resolves with false if the shard was closed meanwhile. */
+  async #split(running: Running, held: HeldShard, shard: number, record: LogRecord): Promise<boolean> {
+    const { clock, logger, others } = this.#options
+    const { worker } = running
+    const steps: SplitSteps = {
+      isOver: () => this.#stopping || running.worker !== worker || running.shards.get(shard) !== held,
+      request: (operation, request) => {
+        running.outbox.flush()
+        return this.requestOwner(shard, operation, request)
+      },
+      forward: () => this.#forward(running, shard, record),
+      open: (child) => void (this.#stopping || this.hold(child)),
+    }
+    this.#splits.begun++
+    this.#splits.running++
+    held.splitsFrom = held.modulus
+    await splitReplica(shard, held, modulusOfRecord(record.bytes), steps, { workers: this, others: others!, clock, logger })
+    if (!steps.isOver()) held.splitsFrom = null
+    this.#splits.running--
+    others!.hasSplit()
+    return !steps.isOver()
+  }
+
   #forward(running: Running, shard: number, record: LogRecord): void {
     this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
     const replay = running.shards.get(shard)?.replay ?? null
@@ -429,6 +448,7 @@ export class StorageWorkers {
           held.state = { kind: 'open' }
           held.applied = message.applied
           held.log = message.log
+          held.modulus = message.modulus
           held.onOpened()
         }
         this.publisher = Math.max(this.publisher, message.publisher)
@@ -445,7 +465,7 @@ export class StorageWorkers {
           const offset = offsets[i + 1]!
           this.#applied(running.shards.get(shard), offset)
           if (this.replay.done < this.replay.total) this.replay.done++
-          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!)
+          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, running.shards.get(shard)?.modulus ?? 1)
         }
         return
       }

@@ -38,8 +38,8 @@ export function isOwnMetricBytes(labels: Uint8Array): boolean {
 }
 
 export class WriterLimits {
-  /** Returns the current limits; null if there are none. */
-  current: () => ShardLimits | null = () => null
+  /** Returns the current limits of a shard; null if there are none. */
+  current: (shard: number) => ShardLimits | null = () => null
   /** Called when a limit begins to refuse series. */
   onRefusing: (cause: LimitCause) => void = () => {}
   readonly #clock: Pick<Clock, 'nowMs'>
@@ -58,8 +58,9 @@ export class WriterLimits {
     this.#shardBits = shardBits
   }
 
+  /** A shard and those that split off from it during this run share their refs, so a handle stays valid when its series moves. */
   handleOf(shard: number, ref: number): SeriesHandle {
-    return ((ref << this.#shardBits) | shard) >>> 0
+    return ((ref << this.#shardBits) | (shard & ((1 << this.#shardBits) - 1))) >>> 0
   }
 
   /** @param sequence that of the record that announces the series. */
@@ -77,7 +78,7 @@ export class WriterLimits {
 
   /** The limits for a record with these announcements; null if it needs none. */
   forRecord(shard: number, bytes: Uint8Array): BatchLimits | null {
-    const limits = bytes.length === 0 ? null : this.current()
+    const limits = bytes.length === 0 ? null : this.current(shard)
     if (limits === null) return null
     const bits: number[] = []
     const reader = new AnnouncementReader({ bytes, frontCoded: true, dated: true })

@@ -123,6 +123,8 @@ export const operations = {
   scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),
   /** When the metrics with these names were last read. */
   queriedMetrics: operation<readonly string[], QueriedResponse>('queriedMetrics'),
+  /** The number of a shard's series that count for the series limits; 0 if it is not on this node. */
+  activeSeries: operation<Readonly<{ shard: number }>, number>('activeSeries'),
   limitUsage: operation<SeriesLimits, LimitUsage>('limitUsage'),
   /** For each replica that has skipped records of the log: the time in ms before which samples may be missing. */
   lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
@@ -147,6 +149,13 @@ export const operations = {
   since: operation<Readonly<{ shard: number; offset: number }>, Readonly<{ fromMs: number; toMs: number }>>('since'),
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
   save: operation<Readonly<{ shard: number }>, boolean>('save'),
+  /**
+   * Splits a shard: gives it the modulus, after creating the files of `child` unless that is null. Returns whether they were created.
+   * If it fails, the shard has not split.
+   */
+  split: operation<Readonly<{ shard: number; modulus: number; child: number | null }>, boolean>('split'),
+  /** Like `save`, but first finishes the cuts that would prevent a snapshot. */
+  saveSplit: operation<Readonly<{ shard: number }>, boolean>('saveSplit'),
   /**
    * If the worker's only shard takes more than `bytesMax`, writes its ended series to blocks; if that is not enough and `isAlone` is set,
    * all of them. Returns their number, and the memory of the rest. With `isAlone`, all publishers must have ended.

@@ -7,8 +7,8 @@ import type { Logger } from '../../../src/base/logger.ts'
 import type { Steps } from '../../../src/base/steps.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../../src/ports/disk.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
-import { linkBlock } from '../../../src/tsdb/block/directory.ts'
-import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { blockNames, deleteBlock, linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { checkSnapshot, restoreSnapshot, snapshotHeadBytes, snapshotSize, type ShardState } from '../../../src/tsdb/head/snapshot.ts'
 import { encodeSnapshot } from '../../../src/tsdb/head/snapshot-write.ts'
@@ -150,7 +150,7 @@ export function readSnapshot(
       const bytes = buffer.read(disk, path)
       problem = checkSnapshot(bytes)
       const before = head.count
-      if (problem === null) return { state: restoreSnapshot(head, bytes), series: head.count - before }
+      if (problem === null) return { state: restoreSnapshot(head, bytes, shard), series: head.count - before }
     } catch (thrown) {
       // nothing of this snapshot is in the head, because it is checked as a whole first
       problem = messageOf(thrown)
@@ -205,6 +205,22 @@ export function linkBlocks(disk: Disk, blocks: Iterable<Readonly<{ path: string;
 export function removeShardFiles(disk: Disk, dataDirectory: string, shard: number): void {
   disk.remove(shardDirectory(dataDirectory, shard))
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+}
+
+/** Removes all files that an earlier replica of a shard may have left, including its blocks. */
+export function removeReplicaFiles(disk: Disk, dataDirectory: string, shard: number): void {
+  disk.remove(shardDirectory(dataDirectory, shard))
+  for (const name of blockNames(disk, dataDirectory))
+    if (isBlockOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
+}
+
+/** Whether a block belongs to a shard; false if its metadata can't be read. */
+export function isBlockOf(disk: Disk, path: string, shard: number): boolean {
+  try {
+    return readMeta(disk, path).shard?.shard === shard
+  } catch {
+    return false
+  }
 }
 
 export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes: number }>

@@ -13,6 +13,7 @@ export type WorkerSetup = Readonly<{
   dataDirectory: string
   /** Shards that the worker opens at its start. */
   shards: readonly number[]
+  /** The number of shards before any split. */
   shardsTotal: number
   samplesPerChunk: number
   chunkRangeMs: number
@@ -102,8 +103,8 @@ export type ToWorker =
       body: unknown
       shards: readonly number[] | null
     }>
-  /** Opens one more shard from its directory. */
-  | Readonly<{ kind: 'adopt'; shard: number }>
+  /** Opens one more shard from its directory. It gets at least the given modulus. */
+  | Readonly<{ kind: 'adopt'; shard: number; modulus: number }>
   /** Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and can reuse them. */
   | Readonly<{ kind: 'abandon'; shard: number; keepsBlocks: boolean }>
 
@@ -112,7 +113,7 @@ export type FromWorker =
    * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of that log, and
    * `publisher` the newest epoch in the snapshot. `headBytes` estimates the memory of all series of the worker.
    */
-  | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; publisher: number; headBytes: number }>
+  | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; modulus: number; publisher: number; headBytes: number }>
   | Readonly<{ kind: 'abandoned'; shard: number }>
   /**
    * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.

@@ -2,14 +2,14 @@
 // starts in the middle of the log, such as remote write, needs them because it has missed the announcements.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { writeReplicaTag } from '../../../src/model/replica-tag.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../remote-write/announced.ts'
 import type { Shard } from './shard.ts'
 
 /** Small records let a reader do other work in between. */
 const seriesPerRecord = 2_000
 
-export function announcedSeries({ publishers, head, applied }: Shard): Base {
+export function announcedSeries({ publishers, head, applied, modulus }: Shard): Base {
   const labels = new ByteWriter(1024)
   const all = Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
     const records: Uint8Array[] = []
@@ -25,7 +25,8 @@ export function announcedSeries({ publishers, head, applied }: Shard): Base {
       if (newestMs > -Infinity) builder.add(ref, newestMs, 0)
       if (++count % seriesPerRecord === 0) records.push(builder.encode(0))
     })
-    if (!builder.empty) records.push(builder.encode(0))
+    if (!builder.empty || modulus > 1) records.push(builder.encode(0))
+    for (const record of records) markModulus(record, modulus)
     return { publisher, sequence: lastSequence, records }
   })
   return { offset: applied, publishers: all }

@@ -1,4 +1,5 @@
-// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples, in steps between records and requests.
+// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other shards,
+// in steps between records and requests.
 // Retention, which removes old blocks, is decided for all workers together (src/server/storage/maintenance.ts).
 import type { Logger } from '../../../src/base/logger.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
@@ -6,12 +7,13 @@ import { stepsWhile, type Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { compactBlocks } from '../../../src/tsdb/compact/merge.ts'
+import { compactBlocks, type SeriesFilter } from '../../../src/tsdb/compact/merge.ts'
 import { blockGroups, blockRanges, planCompaction } from '../../../src/tsdb/compact/plan.ts'
 import { writeWholeBlocks, type WholeBlockPlan } from '../../../src/tsdb/compact/whole-blocks.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { overlap } from './block-owners.ts'
+import { hashFilterOf, passes } from './foreign-blocks.ts'
 import { waitingForUpload } from './uploaded-blocks.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { WorkerJobs } from './jobs.ts'
@@ -69,6 +71,9 @@ export class BlockCompaction {
     const ranges = blockRanges(this.#deps.setup.chunkRangeMs, Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs))
     const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
     const metas = this.#deps.blocks.inOrder().flatMap(({ meta }) => (isWaiting(meta) ? [] : [meta]))
+    const { blocks } = this.#deps
+    const wide = metas.find(({ ulid, compaction }) => !compaction.failed && blocks.ownerOfWide(blocks.get(ulid)!) !== null)
+    if (wide !== undefined) return [blocks.get(wide.ulid)!]
     for (const group of blockGroups(metas)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
       // a block whose compaction failed is ignored: as part of an overlap, it would be compacted again and again
@@ -87,6 +92,8 @@ export class BlockCompaction {
       plan,
       this.#deps.setup.blockSegmentBytesMax,
       this.options.floatEncoding,
+      undefined,
+      this.#filterFor(plan[0]!),
     )
     this.#compacting = plan
     this.#deps.metrics.writing++
@@ -112,6 +119,14 @@ export class BlockCompaction {
       this.#compacting = []
       this.#deps.metrics.writing--
     }
+  }
+
+  /** Undefined unless the block is wide. All blocks of a plan have the same shard and generation. */
+  #filterFor(block: BlockReader): SeriesFilter | undefined {
+    const owner = this.#deps.blocks.ownerOfWide(block)
+    if (owner === null) return undefined
+    const filter = hashFilterOf([owner], this.#deps.setup.shardsTotal)
+    return { shard: { shard: owner.id, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
   }
 
   /** Rewrites every block with tombstones, without its deleted samples. Resolves when all are rewritten. */

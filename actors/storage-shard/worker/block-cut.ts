@@ -24,9 +24,6 @@ import type { BlockMetrics } from './block-metrics.ts'
 import { seriesByLabels } from './series-by-labels.ts'
 import type { Shard } from './shard.ts'
 
-/** Identifies the sharding scheme in the metadata of blocks. A different number of shards would be a new generation. */
-export const generation = 1
-
 /** Series written between two pauses. */
 const seriesPerStep = 32
 
@@ -281,7 +278,7 @@ export class BlockCut {
       }
       yield
       if (!isSame()) return false
-      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation } : null
+      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus } : null
       const description = { compaction: newCompaction(ulid, hints), shard }
       finished =
         (yield* stepsWhile(

@@ -2,7 +2,7 @@
 // wrote, has series of all shards and is managed by shard 0.
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { generation } from './block-cut.ts'
+import type { Shard } from './shard.ts'
 
 /** The end of the newest window that a shard has completely written to a block. */
 export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
@@ -16,9 +16,14 @@ export function shardOf(meta: BlockMeta): number {
   return isForeign(meta) ? 0 : meta.shard!.shard
 }
 
-/** Whether a block was written by another program, or with another number of shards. */
+/** Whether a block was written by another program, or comes from a snapshot of a hive. */
 export function isForeign({ shard }: BlockMeta): boolean {
-  return shard === null || shard.generation !== generation
+  return shard === null
+}
+
+/** Whether a shard's block is older than its last split, and so may also have series of other shards. */
+export function isWide({ shard }: BlockMeta, owner: Pick<Shard, 'modulus'>): boolean {
+  return shard !== null && shard.generation < owner.modulus
 }
 
 export function byStart({ meta: a }: BlockReader, { meta: b }: BlockReader): number {

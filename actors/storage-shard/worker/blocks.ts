@@ -16,9 +16,9 @@ import type { ReadViews } from '../../../src/tsdb/head/read-view.ts'
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import { byRank, byStart, cutUntil, isForeign, shardOf } from './block-owners.ts'
+import { byRank, byStart, cutUntil, isForeign, isWide, shardOf } from './block-owners.ts'
 import type { BlockMetrics } from './block-metrics.ts'
-import { ForeignBlocks, partsOfShards, type BlockPart } from './foreign-blocks.ts'
+import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
 import type { WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
@@ -113,9 +113,34 @@ export class WorkerBlocks {
         select: (matchers, startMs, endMs) => block.selectCompiled(matchers, startMs, endMs),
       }))
     const { shardsTotal } = this.#setup
-    if (shards === null && this.#shards.size === shardsTotal) return this.#parts
-    const isMeant = (shard: number): boolean => this.#shards.has(shard) && (shards === null || shards[shard] === 1)
-    return partsOfShards(this.#parts, shardsTotal, isMeant)
+    const hasAll = shards === null && this.#shards.size === shardsTotal && this.#shards.values().every(({ modulus }) => modulus === 1)
+    if (hasAll) return this.#parts
+    let ofAll: HashFilter | undefined
+    return this.#parts.flatMap((part) => {
+      if (part.shard === null) return [filteredPart(part, (ofAll ??= this.hashFilter(shards)))]
+      const owner = this.#shards.get(part.shard)
+      if (owner === undefined || (shards !== null && shards[owner.id] !== 1)) return []
+      return [isWide(part.block.meta, owner) ? filteredPart(part, hashFilterOf([owner], shardsTotal)) : part]
+    })
+  }
+
+  /** Selects the series of this worker's shards. @param shards as for `parts`. */
+  hashFilter(shards: Uint8Array | null): HashFilter {
+    const meant = [...this.#shards.values()].filter(({ id }) => shards === null || shards[id] === 1)
+    return hashFilterOf(meant, this.#setup.shardsTotal)
+  }
+
+  /** The shard of a block that is wide (shard-split.ts); null for other blocks. */
+  ownerOfWide({ meta }: BlockReader): Shard | null {
+    const owner = this.#shards.get(shardOf(meta))
+    return owner !== undefined && isWide(meta, owner) ? owner : null
+  }
+
+  /** The size of a block for retention. A wide block counts in part, because its files are shared and it is about to shrink. */
+  sizeOf(block: BlockReader): number {
+    const owner = this.ownerOfWide(block)
+    if (owner === null) return block.sizeBytes
+    return Math.ceil((block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus)
   }
 
   /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */

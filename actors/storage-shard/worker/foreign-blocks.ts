@@ -1,14 +1,18 @@
 // Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The worker with shard 0 manages
 // them. Each worker reads only its own shards' series from them, so that all samples of a series come from one worker.
+// The same hash filter applies to the blocks that a shard wrote before it split.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { messageOf } from '../../../src/base/errors.ts'
+import { largest } from '../../../src/base/extremes.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
+import type { Labels } from '../../../src/model/labels.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { PageCache } from '../../../src/tsdb/block/pages.ts'
-import { BlockReader, type BlockSeriesSet } from '../../../src/tsdb/block/reader.ts'
+import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { Shard } from './shard.ts'
 
 export type ForeignBlocksDependencies = Readonly<{
   disk: Disk
@@ -82,24 +86,25 @@ const labelBytes = new ByteWriter(1024)
 /** `shard` null: the block has series of all shards. */
 export type BlockPart = SeriesPart & Readonly<{ shard: number | null; block: BlockReader }>
 
-/** Limits parts to the series of those shards for which `isMeant` is true. */
-export function partsOfShards(parts: readonly BlockPart[], total: number, isMeant: (shard: number) => boolean): SeriesPart[] {
-  return parts
-    .filter(({ shard }) => shard === null || isMeant(shard))
-    .map((part): SeriesPart => {
-      if (part.shard !== null) return part
-      const { block, minTime, maxTime } = part
-      const select: SeriesPart['select'] = (matchers, startMs, endMs) =>
-        ofShards(block, block.selectCompiled(matchers, startMs, endMs), total, isMeant)
-      return { minTime, maxTime, select }
-    })
+/** The series of some shards: those whose placement hash, modulo `total`, is a number for which `isMeant` is true. */
+export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) => boolean }>
+
+/** @param shardsTotal the modulus of shards that have never split. */
+export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], shardsTotal: number): HashFilter {
+  const mask = new Uint8Array(Math.max(shardsTotal, largest(shards.map(({ modulus }) => modulus))))
+  for (const { id, modulus } of shards) for (let at = id; at < mask.length; at += Math.max(shardsTotal, modulus)) mask[at] = 1
+  return { total: mask.length, isMeant: (remainder) => mask[remainder] === 1 }
 }
 
-/** Limits a set to the series of those shards for which `isMeant` is true. */
-function ofShards(block: BlockReader, set: BlockSeriesSet, total: number, isMeant: (shard: number) => boolean): BlockSeriesSet {
-  return set.filtered((ref) => {
-    labelBytes.length = 0
-    encodeLabels(block.labelsOf(ref), labelBytes)
-    return isMeant(placementHash(labelBytes) & (total - 1))
-  })
+export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean {
+  labelBytes.length = 0
+  encodeLabels(labels, labelBytes)
+  return isMeant(placementHash(labelBytes) & (total - 1))
+}
+
+/** Limits a part to the series that pass a filter. */
+export function filteredPart({ block, minTime, maxTime }: BlockPart, filter: HashFilter): SeriesPart {
+  const select: SeriesPart['select'] = (matchers, startMs, endMs) =>
+    block.selectCompiled(matchers, startMs, endMs).filtered((ref) => passes(filter, block.labelsOf(ref)))
+  return { minTime, maxTime, select }
 }

@@ -83,6 +83,12 @@ export class HeadCuts {
     if (this.isFarBehind(shard)) this.#deps.jobs.finish(`cut ${shard.id}`)
   }
 
+  /** Synchronously finishes all cuts that are running or due, because they may hold up a snapshot. */
+  finish(shard: Shard): void {
+    for (const job of ['stale cut', 'cut']) this.#deps.jobs.finish(`${job} ${shard.id}`)
+    if (this.canCut(shard)) finishSteps(this.#cutSteps(shard))
+  }
+
   /** Whether the head must not grow before its windows are cut. */
   isFarBehind(shard: Shard): boolean {
     return shard.maxTime - shard.windowStart > this.#deps.setup.chunkRangeMs * windowsBehindMax

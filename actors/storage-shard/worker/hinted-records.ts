@@ -14,6 +14,7 @@ import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-bat
 import type { HintedRecord, RecordId } from '../shared/operations.ts'
 import { countsLength } from '../shared/counts.ts'
 import { setReplica } from '../shared/replica-verdicts.ts'
+import { narrowShard } from './shard-split.ts'
 import { Shard } from './shard.ts'
 
 const labels = new ByteWriter(1024)
@@ -45,6 +46,7 @@ export class HintedRecords {
       // unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
       this.#shards.set(shard, (hinted = new Shard(shard, head, new ExemplarRing(0), silentLogger)))
     }
+    hinted.modulus = main?.modulus ?? 1
     if (main !== undefined) this.#announce(main, hinted, publisher, bytes)
     hinted.apply(hinted.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
   }
@@ -78,6 +80,12 @@ export class HintedRecords {
     if (hinted === undefined) return
     for (const [publisher, { lastSequence }] of hinted.publishers) if (!main.hasPassed(publisher, lastSequence)) return
     this.#shards.delete(main.id)
+  }
+
+  /** Follows a split of the shard. */
+  narrow({ id, modulus }: Shard): void {
+    const hinted = this.#shards.get(id)
+    if (hinted !== undefined) narrowShard(hinted, modulus)
   }
 
   forget(shard: number): void {

@@ -1,6 +1,7 @@
 // Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another one runs are
 // queued, and one starts per turn of the event loop. A long request pauses for them and for records (tasks.ts).
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { hiveShardsMax } from '../../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from './state.ts'
 import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protocol.ts'
@@ -100,7 +101,7 @@ export class RequestDispatcher {
     const { tasks } = this
     const flags = this.#cancelFlags
     return {
-      shards: shards === null ? null : shardMask(shards, setup.shardsTotal),
+      shards: shards === null ? null : shardMask(shards, Math.max(setup.shardsTotal, hiveShardsMax)),
       reservation,
       memory: memory.open(reservation),
       cancelled: () => Atomics.load(flags, slot) !== 0,

@@ -23,6 +23,8 @@ import { WrittenResponse } from './written-response.ts'
 import type { WorkerStatus, MaintainResponse } from '../shared/worker-protocol.ts'
 import { announcedSeries } from './announced-series.ts'
 import type { Shard } from './shard.ts'
+import { linkChild, narrowShard } from './shard-split.ts'
+import { isForeign } from './block-owners.ts'
 import { linkShardFiles } from '../shared/shard-files.ts'
 import type {
   Holds,
@@ -30,6 +32,7 @@ import type {
   ListResponse,
   Operations,
   RangeRequest,
+  RequestOf,
   SamplesRequest,
   SelectRequest,
   SeriesColumns,
@@ -255,6 +258,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     cardinality: count,
     scopedCardinality: count,
     queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
+    activeSeries: ({ shard }) => ({ body: shards.get(shard)?.limiter.usage.countOnce() ?? 0 }),
     limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
     shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
     lacking: (_, context) => ({
@@ -295,6 +299,8 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return { body: { fromMs: fromMs === -Infinity ? firstMs : fromMs, toMs: maxTime === -Infinity ? cutUntil : maxTime } }
     },
     save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
+    split: (request) => ({ body: split(state, request) }),
+    saveSplit: ({ shard }) => ({ body: saveNow(state, shards.get(shard)!) }),
     announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
     maintain: () => {
       state.pages.trim()
@@ -304,7 +310,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       for (const shard of shards.keys()) deletions.retry(shard)
       compaction.start()
       const response: MaintainResponse = {
-        blocks: blocks.inOrder().map(({ meta, sizeBytes }) => ({ meta, sizeBytes })),
+        blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),
         heads: Array.from(shards.values(), (shard) => ({ shard: shard.id, fromMs: uncutFromMs(shard), newestMs: shard.maxTime })),
         headBytes: head.chunks.chunkBytes,
         series: head.live,
@@ -337,6 +343,25 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return done
     },
   }
+}
+
+function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Operations['split']>): boolean {
+  const { shards, blocks, hinted, ports, setup } = state
+  const shard = shards.get(id)
+  if (shard === undefined) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: it has been dropped`)
+  if (!saveNow(state, shard)) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)
+  const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
+  // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
+  const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
+  if (hasChild) linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own }, child)
+  narrowShard(shard, modulus)
+  hinted.narrow(shard)
+  return hasChild
+}
+
+function saveNow({ cuts, save }: WorkerState, shard: Shard): boolean {
+  cuts.finish(shard)
+  return save(shard)
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Steps } from '../../../src/base/steps.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
 import { taggedReplica, untagged } from '../../../src/model/replica-tag.ts'
+import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
 import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { chunkTimeMax } from '../../../src/tsdb/chunks/xor-append.ts'
@@ -20,7 +21,7 @@ import { deleteSamples } from '../../../src/tsdb/head/delete.ts'
 import { SeriesLimiter } from '../../../src/tsdb/head/series-limiter.ts'
 import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
 import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
-import { BatchColumns, decodeWriteBatch, isClockCheck, wasSpooled } from '../../../protocols/bus/write-batch.ts'
+import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { boundsOf, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
@@ -42,6 +43,8 @@ type LateSample = Readonly<{
 
 type Applying = Readonly<{
   publisherId: number
+  /** The record was made before the shard's last split, so it may have samples of other shards. */
+  isWide: boolean
   overLimit: OverLimitList
   publisher: Publisher
   batch: WriteBatch
@@ -68,6 +71,10 @@ export class Shard {
   applied = 0
   /** First offset of the shard's log: in a hive, a new log replaces a lost one. */
   log = 1
+  /**
+   * The shard's modulus (protocols/bus/shard-numbers.ts) once it has split. Until then it is 1, and the shard takes all series of its log.
+   */
+  modulus = 1
   #arrivals = new Arrivals()
   /** Time of the oldest sample that was accepted from the record being applied. */
   #oldestMs = Infinity
@@ -148,7 +155,8 @@ export class Shard {
     const bounds = boundsOf(batch, this)
     const verdicts = judgeRecord(batch, publisher, this.head.replicas)
     const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
-    const applying: Applying = { publisherId, overLimit, publisher, batch, bounds, verdicts, counts, refusals }
+    const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
+    const applying: Applying = { publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals }
     const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => batch.histograms[index]!.ref)
     this.#floats(applying, order)
     order?.rest((index) => this.#histogram(applying, index))
@@ -255,6 +263,7 @@ export class Shard {
     this.maxTime = state.maxTime
     this.cutUntil = state.cutUntil
     this.rewoundAt = state.rewoundAt ?? 0
+    this.modulus = state.modulus ?? 1
     this.totals.set(state.totals)
     this.limiter.restore(state.limiter, state.maxTime)
     for (const { id, ...publisher } of state.publishers) this.publishers.set(id, publisher)
@@ -278,6 +287,7 @@ export class Shard {
         arrivals,
         ...lacksUntilMs,
         ...(this.rewoundAt > 0 && { rewoundAt: this.rewoundAt }),
+        ...(this.modulus > 1 && { modulus: this.modulus }),
         ...(limiter !== null && { limiter }),
         minTime,
         maxTime,
@@ -323,7 +333,7 @@ export class Shard {
   /** Removes the series that have neither samples nor refs. */
   dropUnused(): void {
     this.limiter.unused = 0
-    this.#forget(this.head.removeUnused(this.id))
+    this.forget(this.head.removeUnused(this.id))
   }
 
   /** Drops the series in `retiring` from the head: they are in blocks now. */
@@ -333,12 +343,13 @@ export class Shard {
       // series that were announced again are not in the set any more
       const removed = new Set(stale.slice(from, from + retiredPerStep).filter((series) => this.retiring!.has(series)))
       this.head.removeSeries(removed)
-      this.#forget(removed)
+      this.forget(removed)
       yield
     }
   }
 
-  #forget(removed: ReadonlySet<number>): void {
+  /** Must be called after series were removed from the head. */
+  forget(removed: ReadonlySet<number>): void {
     this.collections++
     if (removed.size > 0) this.#exemplars.forget(removed)
     // new series will get the numbers of the removed ones
@@ -485,11 +496,12 @@ export class Shard {
 
   /**
    * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never received the record that
-   * announced it. The writer then announces its series again.
+   * announced it. The writer then announces its series again. In a wide record, the series is another shard's, which gets the record too.
    */
-  #lack({ publisherId, overLimit, counts, refusals }: Applying, index: number, ref: number, time: number): void {
+  #lack({ publisherId, isWide, overLimit, counts, refusals }: Applying, index: number, ref: number, time: number): void {
     const cause = this.limiter.refusalOf(publisherId, ref)
     if (cause !== 0) return overLimit.add(index, ref, cause)
+    if (isWide) return
     counts[counted.unknownRef]!++
     refusals.push(index, unannounced)
     this.lacksUntilMs = Math.max(this.lacksUntilMs, time + 1)
@@ -563,7 +575,8 @@ export class Shard {
     if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
     const start = untagged(labels, from, to)
     setReplica(publisher, ref, start === from ? 0 : taggedReplica(labels, from))
-    if (!this.limiter.admits(id, ref, labels, start, to, isExempt)) return
+    const isOther = this.modulus > 1 && (hashOfLabelBytes(labels, start, to) & (this.modulus - 1)) !== this.id
+    if (!this.limiter.admits(id, ref, labels, start, to, isExempt || isOther) || isOther) return
     const series = this.head.series(labels, start, to, this.id, createdUs || appendedMs * 1000)
     publisher.refs[ref] = series + 1
     this.limiter.hold(series, to - start)

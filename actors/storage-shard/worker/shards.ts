@@ -25,7 +25,7 @@ export type WorkerShardsDependencies = Readonly<{
   head: Head
   shards: Map<number, Shard>
   /** Loads a shard that is assigned to this worker later than the others, and adds it to `shards`. */
-  load: (id: number) => Shard
+  load: (id: number, modulus: number) => Shard
   runtime: ActorRuntime
   setup: WorkerSetup
   disk: Disk
@@ -109,7 +109,7 @@ export class WorkerShards {
         if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
         return
       case 'adopt':
-        this.#start(this.#deps.load(given.shard))
+        this.#start(this.#deps.load(given.shard, given.modulus))
         this.#deps.blocks.reload()
         return
       case 'abandon':
@@ -145,7 +145,7 @@ export class WorkerShards {
       input: () => ({
         nowMs: () => clock.nowMs(),
         snapshotEveryMs: setup.snapshotEveryMs,
-        snapshotOffsetMs: (id * setup.snapshotEveryMs) / setup.shardsTotal,
+        snapshotOffsetMs: ((id % setup.shardsTotal) * setup.snapshotEveryMs) / setup.shardsTotal,
         isReplaying: !this.#caughtUp.has(id),
         snapshot: () => snapshots.start(shard, () => this.#machines.get(id)!.send({ type: 'snapshotEnded' })),
         giveUpSnapshot: () => snapshots.giveUp(shard),

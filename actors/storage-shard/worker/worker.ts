@@ -2,9 +2,11 @@
 // main thread's messages. It runs in a worker thread, or inline in the simulator, so its disk, clock and port are injected.
 //
 //   load each shard's newest valid snapshot ─▶ send `opened` ─▶ replay records ─▶ receive `caughtUp` ─▶ ready
+import { narrowShard } from './shard-split.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { SharedPages } from '../../../src/base/shared-pages.ts'
+import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { WorkerPort } from '../../../src/ports/compute.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
@@ -48,7 +50,13 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) => open.grew(id))
   let snapshotsDamaged = 0
   const buffer = new FileBuffer()
-  const load = (id: number): Shard => {
+  const modulusOf = ({ id, modulus }: Shard, least: number): number => Math.max(setup.shardsTotal, firstModulusOf(id), modulus, least)
+  /** A new shard starts from its parent's snapshot, which has the series of both. The head must be indexed. */
+  const narrow = (shard: Shard, least = 1): void => {
+    const modulus = modulusOf(shard, least)
+    if (modulus > Math.max(setup.shardsTotal, shard.modulus)) narrowShard(shard, modulus)
+  }
+  const load = (id: number, least = 1): Shard => {
     const shard = new Shard(id, head, exemplars, log)
     const found = loadSnapshot(disk, dataDirectory, { shard: id, head, log, buffer, onDamaged: () => snapshotsDamaged++ })
     if (found !== null) shard.restore(found.state)
@@ -57,11 +65,13 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     shards.set(id, shard)
     const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce((a, b) => Math.max(a, b), 0)
     // the main thread reads this shard's log while the other shards are loaded
-    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, publisher, headBytes: headBytes(head) })
+    const modulus = modulusOf(shard, least)
+    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, modulus, publisher, headBytes: headBytes(head) })
     return shard
   }
   for (const id of setup.shards) load(id)
   head.index()
+  for (const shard of shards.values()) narrow(shard)
 
   const labelStamps = new Int32Array(setup.labelStamps)
   const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
@@ -82,10 +92,11 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const open = new WorkerShards({
     head,
     shards,
-    load: (id) => {
+    load: (id, modulus) => {
       const first = head.count
-      const shard = load(id)
+      const shard = load(id, modulus)
       head.indexFrom(first)
+      narrow(shard, modulus)
       return shard
     },
     runtime,

@@ -16,10 +16,12 @@ export interface ClusterBackend {
   restore(node: string): Promise<void>
   /** Distributes the work as evenly as possible over the nodes. */
   rebalance(): Promise<void>
+  /** Splits the shards until there are this many. Throws BAD_REQUEST if that is impossible. */
+  reshard(shards: number): Promise<void>
 }
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
-  const order = (path: string, give: (node: string) => Promise<void>): Route => ({
+  const order = (path: string, give: (argument: string) => Promise<void>, parameter = 'node'): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
     right: 'admin',
@@ -28,7 +30,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
     handler: async ({ form }) => {
       if (!options.enableAdminApi)
         throw new PromhiveError('UNAVAILABLE', 'orders to the hive are part of the admin API: start this node with --web.enable-admin-api')
-      await give(form.first('node'))
+      await give(form.first(parameter))
       return success(cluster.status())
     },
   })
@@ -44,5 +46,6 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
     order('drain', (node) => cluster.drain(node)),
     order('restore', (node) => cluster.restore(node)),
     order('rebalance', () => cluster.rebalance()),
+    order('reshard', (shards) => cluster.reshard(Number(shards)), 'shards'),
   ]
 }

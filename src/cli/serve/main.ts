@@ -100,7 +100,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
       loaded,
       { compute, workers },
       storageLogger,
-      member === null ? undefined : { part: member.storage, shards: member.hive.membership.table.rows.length },
+      member === null ? undefined : { part: member.storage, shards: member.storage.firstShards },
     )
   if (settings.flags['cluster.nats'] !== '') {
     const { openHiveNode } = await import('../../server/hive/open.ts')

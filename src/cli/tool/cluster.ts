@@ -58,6 +58,11 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     hive.order('rebalance', '', wait !== false),
   ).option(...noWait)
   verb(
+    'reshard <shards>',
+    'Splits the shards until there are this many, a power of two up to 256. This cannot be undone.',
+    (hive, shards, { wait }) => hive.order('reshard', shards, wait !== false),
+  ).option('--no-wait', 'do not wait until all shards have split and moved')
+  verb(
     'scrape <job> [url]',
     'Scrapes one target or all targets of a job now, on the nodes that are responsible for them.',
     (hive, job, _, url) => hive.scrape(job, url),
@@ -97,8 +102,8 @@ class Hive {
     return exitCodes.success
   }
 
-  async order(what: 'drain' | 'restore' | 'rebalance', node: string, wait: boolean): Promise<ExitCode> {
-    const parameters: [string, string][] = what === 'rebalance' ? [] : [['node', node]]
+  async order(what: 'drain' | 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
+    const parameters: [string, string][] = what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
     let status = (await this.#client.request('POST', `/api/v1/cluster/${what}`, parameters)).data as ClusterStatus
     let printed = ''
     while (wait && !status.settled) {

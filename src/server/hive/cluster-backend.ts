@@ -4,6 +4,7 @@ import type { MetricFamily } from '../../base/metrics.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
 import { planShards } from '../../../cluster/placement/plan-shards.ts'
+import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { goneStatus } from '../../../actors/hive/data-loss-logger.ts'
@@ -39,6 +40,7 @@ export function clusterBackend(
     drain: async (node) => membership.drain(find(node).number),
     restore: async (node) => membership.restore(find(node).number),
     rebalance: () => membership.rebalance(),
+    reshard: (shards) => membership.reshard(shards),
   }
 }
 
@@ -70,6 +72,7 @@ function clusterStatus(
       configuration: membership.configurationOf(number) ?? '',
     })),
     shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),
+    shardsWanted: wantedShards(table),
     settled: underWay.length === 0,
     underWay,
   }
@@ -138,7 +141,10 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       [[], unavailableShards(membership)],
     ]),
     gauge('logs_replaced', 'Logs of shards that the NATS servers had lost and that others took the place of.', [
-      [[], table.rows.reduce((sum, { logs = [] }) => sum + logs.length, 0)],
+      [
+        [],
+        table.rows.reduce((sum, { logs = [] }) => sum + logs.length - 1 - logs.findLastIndex(({ splitMs }) => splitMs !== undefined), 0),
+      ],
     ]),
     gauge(
       'records_gone',

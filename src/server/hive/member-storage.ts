@@ -26,7 +26,7 @@ import {
   type PeerRequest,
   type PeerView,
 } from '../../../protocols/bus/peer-message.ts'
-import { decodeTable, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { decodeTable, firstShardsOf, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
@@ -45,6 +45,11 @@ import { Peers } from '../../../actors/hive/peers.ts'
 import { HiveRemoteWrite } from '../../../actors/hive/remote-write.ts'
 import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
 import { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
+import { AutoSplit } from '../../../actors/hive/auto-split.ts'
+import { ShardSplitter } from '../../../actors/hive/shard-splitter.ts'
+import { SplitWriter } from '../../../actors/hive/split-writer.ts'
+import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
+import { hiveShardsMax, modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { Spool } from '../../../actors/hive/spool.ts'
 import { SpooledSeries } from '../../../actors/hive/spooled-series.ts'
 import { ShardReplicas } from '../../../actors/hive/shard-replicas.ts'
@@ -60,7 +65,7 @@ import { newestSnapshotOffset, shardDirectory } from '../../../actors/storage-sh
 import type { ReplicaPosition } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
-import { heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { busyPollMs, heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 export type MemberStorageDependencies = Readonly<{
@@ -75,6 +80,8 @@ export type MemberStorageDependencies = Readonly<{
   http: Http
   logger: Logger
   dataDirectory: string
+  /** Whether this node asks for more shards when the hive has outgrown them. */
+  autoSplit?: boolean
 }>
 
 const copyBytesPerSecond = 50_000_000
@@ -114,7 +121,11 @@ export class MemberStorage implements HivePart {
   #brought: BroughtBlocks | null = null
   #trimming: Trimming | null = null
   #departedWriters: DepartedWriters | null = null
+  #splitter: ShardSplitter | null = null
+  #autoSplit: AutoSplit | null = null
   #remoteWrite: HiveRemoteWrite | null = null
+  readonly #split = Promise.withResolvers<void>()
+  readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
   obey: (order: AdminOrder) => Promise<unknown> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
 
@@ -130,7 +141,8 @@ export class MemberStorage implements HivePart {
       request: (...request) => this.#peers.request(...request),
       renew: (shard) => this.#renew(shard),
       save: (shard) => this.#workers?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
-      begins: async (...log) => this.#remoteWrite?.begins(...log),
+      begins: (...log) => this.#begins(...log),
+      parentOf: (child) => this.#replicas?.parentOf(child) ?? 'waiting',
       joined: () => this.#replicas?.joined(),
       appliedTo: (shard) => this.#log.appliedTo(shard),
       newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
@@ -138,10 +150,28 @@ export class MemberStorage implements HivePart {
     })
     this.#useLogs()
     // a replica that is no longer in the table may have samples that others lack
-    this.held = membership.table.rows.flatMap((row, shard) =>
-      isAlone(row, membership.number) || disk.exists(shardDirectory(dataDirectory, shard)) ? [shard] : [],
+    const { rows } = membership.table
+    // the replica of a child has files from its start, and is created before its row
+    const isFirstOwner = (shard: ShardId): boolean => shard < this.firstShards && isAlone(rows[shard]!, membership.number)
+    this.held = Array.from({ length: Math.max(rows.length, hiveShardsMax) }, (_, shard) => shard).filter(
+      (shard) => isFirstOwner(shard) || disk.exists(shardDirectory(dataDirectory, shard)),
     )
     this.#found = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
+  }
+
+  get shards(): number {
+    return this.#deps.membership.table.rows.length
+  }
+
+  get firstShards(): number {
+    return firstShardsOf(this.#deps.membership.table)
+  }
+
+  /** Remote write needs a base at the start of a new shard's log, so such a replica waits until this node has started. */
+  async #begins(shard: ShardId, first: Offset): Promise<void> {
+    const { membership, clock } = this.#deps
+    if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
+    await this.#remoteWrite?.begins(shard, first)
   }
 
   #isTorn(shard: ShardId, offset: Offset): boolean {
@@ -149,7 +179,9 @@ export class MemberStorage implements HivePart {
   }
 
   #useLogs(): void {
-    this.#deps.membership.table.rows.forEach((row, shard) => this.#log.use(shard, logOf(row)))
+    const { rows, split } = this.#deps.membership.table
+    rows.forEach((row, shard) => this.#log.use(shard, logOf(row)))
+    if (split !== undefined) this.#split.resolve()
   }
 
   #renew(shard: ShardId): void {
@@ -189,7 +221,7 @@ export class MemberStorage implements HivePart {
       clock,
       logger,
     })
-    this.#log.keepIn(this.#spool, this.#received, series)
+    this.#log.keepIn(this.#spool, this.#received, series, logger)
     const failed = results.find((result) => result.status === 'rejected')
     if (failed !== undefined)
       logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
@@ -201,8 +233,10 @@ export class MemberStorage implements HivePart {
     return membership.number * publisherEpochs + membership.incarnate(newest, hasEnded)
   }
 
-  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void {
-    const acknowledge = (): void => this.#acks.applied(shard, offset, refusals, publisher)
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, ofReplica: number): void {
+    if (!this.isListed(shard)) return
+    const modulus = Math.max(ofReplica, modulusOf(shard, this.shards))
+    const acknowledge = (): void => this.#acks.applied(shard, offset, refusals, publisher, modulus > this.firstShards ? modulus : 1)
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
     if (this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn)) void this.#received!.writeSoon().then(acknowledge)
@@ -228,7 +262,7 @@ export class MemberStorage implements HivePart {
 
   isPartial(shard: ShardId): boolean {
     const { membership } = this.#deps
-    return membership.table.rows[shard]!.partial?.includes(membership.number) === true
+    return membership.table.rows[shard]?.partial?.includes(membership.number) === true
   }
 
   isCopiedAnew(shard: ShardId): boolean {
@@ -257,7 +291,23 @@ export class MemberStorage implements HivePart {
   }
 
   isInUse(shard: ShardId, log: Offset): boolean {
-    return logOf(this.#deps.membership.table.rows[shard]!) === log
+    return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
+  }
+
+  isListed(shard: ShardId): boolean {
+    return shard < this.shards
+  }
+
+  isMoving(shard: ShardId): boolean {
+    return this.#replicas?.isMoving(shard) ?? false
+  }
+
+  hasSplit(): void {
+    this.#replicas?.joined()
+  }
+
+  async beforeUnacked(shard: ShardId): Promise<void> {
+    if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.secure(shard)
   }
 
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
@@ -287,9 +337,13 @@ export class MemberStorage implements HivePart {
     const { clock, membership, log, bus, logger } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
-    this.#acks.onAck((shard, offset, refusals, isPartial) => {
-      this.#log.applied(shard, offset)
-      appender.applied(shard, offset, refusals, isPartial)
+    this.#log.announceBy(appender)
+    this.#useLogs()
+    const writer = new SplitWriter({ membership, appender, hiveLog: this.#log })
+    this.#acks.onAck(writer.onAck)
+    membership.onChange(() => {
+      writer.followTable()
+      this.#useLogs()
     })
     const peers = this.#peers
     const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond })
@@ -305,8 +359,6 @@ export class MemberStorage implements HivePart {
     })
     this.#replicas = replicas
     const own = new ReplicaResponder({ ...this.#deps, replicas, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
-    this.#log.announceBy(appender)
-    membership.onChange(() => this.#useLogs())
     this.#gone = new DataLossLogger({ membership, clock, logger })
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
@@ -331,6 +383,9 @@ export class MemberStorage implements HivePart {
         return needed === undefined ? [] : [[shard, needed]]
       })
     this.#trimming = new Trimming({ bus, clock, membership, log, needs })
+    this.#splitter = new ShardSplitter({ ...this.#deps, workers, replicas })
+    const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
+    if (this.#deps.autoSplit === true) this.#autoSplit = new AutoSplit({ ...this.#deps, activeSeries })
     this.#departedWriters = new DepartedWriters({ membership, clock, send: (...record) => log.append(...record) })
     this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log }))
     return new HiveHolders({ membership, own, peers, clock })
@@ -419,8 +474,8 @@ export class MemberStorage implements HivePart {
     return this.#deps.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
   }
 
-  shardHeadBytes(): number | null {
-    return shardHeadBytes(this.#deps.membership.table)
+  shardHeadBytes(shard: ShardId): number | null {
+    return shardHeadBytes(this.#deps.membership.table, shard)
   }
 
   announceAgain(shard: ShardId): void {
@@ -435,6 +490,7 @@ export class MemberStorage implements HivePart {
     const lost = rows.filter((_, shard) => this.#workers?.holds(shard) === true && !this.#workers.isFollowing(shard)).length
     const outdated = this.#replicas?.outdated ?? 0
     return [
+      ...(this.#splitter?.progress() ?? []),
       ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
       ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),
       ...(outdated === 0 ? [] : [`${outdated} copies of this node give the new logs what only they have`]),
@@ -454,6 +510,8 @@ export class MemberStorage implements HivePart {
     this.#brought?.stop()
     this.#responder?.stop()
     this.#trimming?.stop()
+    this.#splitter?.stop()
+    this.#autoSplit?.stop()
     this.#departedWriters?.stop()
     this.#acks.stop()
     this.horizon.stop()

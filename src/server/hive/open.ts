@@ -71,7 +71,7 @@ export async function openHiveNode(
     deps,
   )
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
-  const storage = new MemberStorage({ ...deps, ...hive, http, dataDirectory })
+  const storage = new MemberStorage({ ...deps, ...hive, http, dataDirectory, autoSplit: flags['cluster.auto-split'] })
   hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
   const leave = async (): Promise<void> => {
     const [statefulSet, kubeconfig] = [flags['cluster.stateful-set'], flags['kubernetes.monitors.kubeconfig-file']]

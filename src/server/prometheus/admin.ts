@@ -1,4 +1,5 @@
 // Deletions, snapshots and backups: on this node, and on all nodes of a hive.
+import { makeForeign } from '../../tsdb/block/directory.ts'
 import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
@@ -125,7 +126,9 @@ export class Admin implements AdminBackend {
     try {
       makeDurableDirectory(disk, `${all}/${temporary}`)
       await appender.drain()
-      await workers.requestAll(operations.snapshotTo, { directory: `${all}/${temporary}`, skipHead })
+      await workers.snapshotTo(`${all}/${temporary}`, skipHead)
+      // The server that starts on a hive's snapshot has another number of shards
+      if (this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)
       return `${all}/${name}`

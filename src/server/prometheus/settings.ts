@@ -59,6 +59,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'alertmanager.drain-notification-queue-on-shutdown', 'query.lookback-delta', 'query.timeout', 'query.max-concurrency',
   'pushgateway.web.listen-address', 'pushgateway.web.config.file', 'pushgateway.web.cors.origin', 'pushgateway.persistence.file', 'pushgateway.web.enable-admin-api', 'pushgateway.push.enable-utf8-names',
   'cluster.nats', 'cluster.hive', 'cluster.name', 'cluster.zone', 'cluster.address', 'cluster.stateful-set', 'cluster.replicas', 'cluster.shards',
+  'cluster.auto-split',
   'cluster.nats-credentials', 'cluster.nats-ca', 'cluster.nats-cert', 'cluster.nats-key', 'cluster.nats-replicas', 'cluster.nats-log-size',
   'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact', 'history.delete-other-servers', 'delete-delay', 'compact.enable-vertical-compaction', 'retention.resolution-raw', 'retention.resolution-5m', 'retention.resolution-1h', 'query.auto-downsampling', 'query.external-labels', 'query.replica-label',
   'agent', 'storage.agent.path', 'storage.agent.wal-segment-size', 'storage.agent.wal-compression', 'storage.agent.wal-compression-type', 'storage.agent.retention.max-time', 'storage.agent.no-lockfile',

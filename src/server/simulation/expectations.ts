@@ -65,12 +65,17 @@ function haveLeft(least: string): Check {
   }
 }
 
+function hasShards(count: string): Check {
+  return async ({ nodes }) => differs([...new Set(nodes.map(({ membership }) => membership.table.rows.length))].join(' and '), count)
+}
+
 const statements: readonly (readonly [RegExp, (...parts: string[]) => Check])[] = [
   [/^query (\w+)$/, (name) => responds(name, ['complete', 'partial', 'failed'])],
   [/^expect (\w+) answers in full$/, (name) => responds(name, ['complete'])],
   [/^expect (\w+) warns$/, (name) => responds(name, ['partial', 'failed'])],
   [/^expect writes succeed$/, () => acksWrites],
   [/^expect rules run$/, () => recordsRules],
+  [/^expect (\d+) shards$/, hasShards],
   [/^expect members (.+)$/, hasMembers],
   [/^expect at least (\d+) nodes have left$/, haveLeft],
   [/^expect pages of (\w+):((?: firing| resolved)*)$/, (host, statuses) => paged(host, statuses.trim())],

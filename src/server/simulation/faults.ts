@@ -175,6 +175,16 @@ const kinds = {
     order('drain')
     return () => {}
   },
+  'shards split': (world, { degree }) => {
+    const order = async (): Promise<void> => {
+      // An operator repeats an order that cannot be carried out now
+      const shards = world.shards * (degree < 0.8 ? 2 : 4)
+      const give = (): Promise<boolean> => world.nodes[0]?.membership.reshard(shards).then(() => true, () => false) ?? Promise.resolve(false) // prettier-ignore
+      for (let tries = 0; tries < 10 && !(await Promise.race([give(), world.clock.sleep(2_000)])); tries++) await world.clock.sleep(1_000)
+    }
+    void order()
+    return () => {}
+  },
   'more nodes crash than there are copies': (world, { who, other }) => {
     const both = [who, other]
     for (const name of both) world.crash(name)
@@ -235,7 +245,7 @@ export const laterKinds: readonly FaultKind[] = [
   'node is cut off together with its NATS server',
 ]
 /** Kinds that must not disturb users at all. They are drawn separately. */
-export const maintenanceKinds: readonly FaultKind[] = ['a configuration is rolled out', 'nodes are replaced']
+export const maintenanceKinds: readonly FaultKind[] = ['a configuration is rolled out', 'nodes are replaced', 'shards split']
 /** Kinds after which the others replace the replicas of a node, if they last for a minute. */
 export const absenceKinds: readonly FaultKind[] = [
   'node crashes',

@@ -59,7 +59,7 @@ export type HiveWorldOptions = Readonly<{
   /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
   /** Replaces settings of the small storage. */
-  storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes'>>
+  storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax'>>
   /** Opens the history of a node, where the hive has a bucket. */
   openHistory?: (
     node: Readonly<{ machine: Machine; logger: Logger; storage: Storage; member: MemberStorage; membership: NodeMembership }>,
@@ -355,7 +355,7 @@ export class HiveWorld {
           blocks: { ...smallWorld.blocks, retentionMs },
           chunkRangeMs,
           ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
-          shards: membership.table.rows.length,
+          shards: member.firstShards,
         },
         {
           disk: deps.disk,

@@ -47,12 +47,29 @@ const maintenanceSeed = 0x3a17 * 2 ** 32
 const rolloutShare = 0.25
 const replacementsShare = 0.01
 const replacementsForMs = 600_000
+const splitSeed = 0x5b17 * 2 ** 32
+const splitShare = 0.3
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
-  const plan = withMaintenance(seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed))
+  const base = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  const plan = withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base)
   return seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
+}
+
+/** Adds a split. It usually begins just before another fault, because it takes only seconds and waits while a node is down. */
+export function withSplit(plan: HivePlan): HivePlan {
+  const { seed, shards, faults, healedMs, endMs } = plan
+  const rng = seededRng(seed + splitSeed).fork()
+  const drawn = drawFaults(rng, 1, firstFaultMs, healedMs, shards, ['shards split'])[0]!
+  const next = rng.chance(0.8) ? faults[rng.below(Math.max(1, faults.length))] : undefined
+  const atMs = next === undefined ? drawn.atMs : Math.max(firstFaultMs, next.atMs - rng.below(6_000))
+  return {
+    ...plan,
+    faults: [...faults, { ...drawn, atMs, forMs: 500 }].sort((a, b) => a.atMs - b.atMs),
+    endMs: Math.max(endMs, healedMs + longQuietMs),
+  }
 }
 
 /** Adds a rollout amid the faults to some plans. To a few, it adds more replacements than a hive may have nodes, after their end. */

@@ -118,6 +118,7 @@ function judgeTable(nodes: readonly HiveNode[], report: Report): void {
     if (table.revision !== tables[0]!.revision) report(`${nodes[i]!.name} has another table than ${nodes[0]!.name}`)
   }
   const { rows, copies: replicas, nodes: known } = tables[0]!
+  if (rows.length < (tables[0]!.split?.to ?? 0)) report(`the hive has ${rows.length} of ${tables[0]!.split!.to} shards`)
   const members = known.filter(({ state }) => state === 'member').length
   for (const [shard, { ready, learning }] of rows.entries()) {
     if (ready.length !== Math.min(replicas, members) || learning.length > 0)

@@ -22,6 +22,7 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
   'a node is cloned': ['suspend and clone WHO', 'resume the original WHO'],
   'a second hive is founded': ['found a second hive', 'let the hives meet'],
   'a node is drained': ['drain WHO'],
+  'shards split': ['split the shards'],
   'nodes are replaced': ['begin replacing nodes', 'stop replacing nodes'],
   'a configuration is rolled out': ['roll out a change to WHO, then OTHER', 'finish the rollout'],
   'clock of a node is set': ['skew the clock of WHO', 'correct the clock of WHO'],

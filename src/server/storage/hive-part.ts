@@ -13,6 +13,11 @@ import type { Offset, ShardId } from '../../model/ids.ts'
  * and other nodes answer for the others.
  */
 export interface HivePart extends OtherReplicas {
+  /** The number of shards now, and before any split. */
+  readonly shards: number
+  readonly firstShards: number
+  /** Resolves once the hive has been told to split. Older releases cannot read the data directory from then on. */
+  readonly whenSplit: Promise<void>
   /** The shards of which this node has replicas. */
   readonly held: readonly ShardId[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
@@ -25,14 +30,16 @@ export interface HivePart extends OtherReplicas {
    * Called if a replica does not know which series this node's refs stand for: the node then announces them again before the next record.
    */
   announceAgain(shard: ShardId): void
+  /** Makes the records of an unresponsive shard safe, before their appends succeed without an ack. */
+  beforeUnacked(shard: ShardId): Promise<void>
   /** Why writes other than scrapes are refused at present; null if they are taken. */
   refusal(): string | null
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
-  shardHeadBytes(): number | null
+  shardHeadBytes(shard: ShardId): number | null
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */
-  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number): void
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void
   /** Whether this node is the leader of a shard, which triggers work that must be done once. */
   isLeader(shard: ShardId): boolean
   /** The time from which all nodes have enough disk space for blocks. */

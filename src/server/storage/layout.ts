@@ -1,4 +1,4 @@
-// ‹data›/promhive/layout.json: how many shards a data directory has, in which generation, and whether the last run ended in order.
+// ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in order.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'

@@ -27,7 +27,7 @@ export async function limitStatus({ workers, appender, settings, shards }: Stora
   })
   if (seriesLimits.seriesMax > 0)
     limits.push({ by: byTotal, value: '', limit: seriesLimits.seriesMax, used: whole(total('active')), enforced: true })
-  const headBytesMax = appender.limits.current()?.headBytesMax ?? Infinity
+  const headBytesMax = appender.limits.current(0)?.headBytesMax ?? Infinity
   if (headBytesMax < Infinity) {
     // The number of series that would fit if all were like the present ones
     const seriesBytes = total('series') === 0 ? seriesCost.series : total('bytes') / total('series')

@@ -3,10 +3,11 @@
 //   ‹data›/promhive/layout.json   number of shards and their generation                 ‹data›/promhive/log/      the write-ahead log
 //   ‹data›/promhive/shards/       snapshots and chunks of the heads                      ‹data›/‹ULID›/            blocks
 //   ‹data›/promhive/ended/        heads without new samples (ended-heads.ts)
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory-budget.ts'
 import { causeText, noSeriesLimits, type ShardLimits } from '../../model/series-limits.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerPort } from '../../ports/compute.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
@@ -122,6 +123,16 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   let started = null as StorageWorkers | null
   try {
     const { layout, damaged } = beginLayout(options, deps)
+    let { version } = layout
+    void hive?.whenSplit.then(() => {
+      if (version === layoutVersion) return
+      version = layoutVersion
+      try {
+        writeLayout(disk, own, { ...layout, version, clean: false })
+      } catch (thrown) {
+        deps.logger.warn({ err: messageOf(thrown) }, 'Cannot mark the data directory as one that older releases must not open')
+      }
+    })
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
@@ -141,8 +152,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const startWorkers = (): [StorageWorkers, Promise<void>] => {
       started = newWorkers(options, deps, layout, {
         onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
-        onApplied: (shard, offset, refusals, publisher) =>
-          hive === undefined ? appender?.applied(shard, offset, refusals) : hive.applied(shard, offset, refusals, publisher),
+        onApplied: (shard, offset, refusals, publisher, modulus) =>
+          hive === undefined ? appender?.applied(shard, offset, refusals) : hive.applied(shard, offset, refusals, publisher, modulus),
         onHeadBytes: (bytes) => bytes > oversized.bytesMax && hive === undefined && !hasShrunk && tooLarge.resolve('too large'),
       })
       // the workers load their snapshots while the log is being opened
@@ -169,7 +180,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const opened = (appender = newAppender(options, deps, log, publisher, layout.shards))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
-    opened.limits.current = () => shardLimits(options, settings, layout.shards, hive)
+    opened.limits.current = (shard) => shardLimits(options, settings, shard, opened.shards, hive)
     // the other replicas must stop counting the ended series too
     if (hasShrunk && hive !== undefined) opened.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
@@ -182,7 +193,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       workers,
       holders: hive?.opened(workers, opened, cleanStart) ?? workers,
       appender: opened,
-      shards: layout.shards,
+      get shards() {
+        return opened.shards
+      },
       chunkRangeMs: options.chunkRangeMs,
       openedMs,
       cleanStart,
@@ -214,7 +227,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         hive?.stop()
         await workers.stop()
         await log.close()
-        writeLayout(disk, own, { ...layout, clean: true })
+        writeLayout(disk, own, { ...layout, version, clean: true })
         lock?.release()
       },
     }
@@ -233,7 +246,9 @@ function beginLayout(
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
   const found = openLayout(disk, own, shards, logger)
-  const layout = replicaTags === true ? { ...found.layout, version: layoutVersion } : found.layout
+  // The directories of a hive's node do not show how many shards the hive was founded with
+  const known = found.damaged && hive !== undefined ? { ...found.layout, shards } : found.layout
+  const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
@@ -270,6 +285,7 @@ function newWorkers(
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
+  const workers = Math.min(options.workers, hive?.shards ?? layout.shards)
   return new StorageWorkers({
     compute,
     entry: deps.workerProgram === undefined ? storageWorker : { ...storageWorker, inline: deps.workerProgram },
@@ -278,7 +294,7 @@ function newWorkers(
     logDirectory: `${options.dataDirectory}/promhive/log`,
     logger,
     replay: deps.replay ?? { total: 0, done: 0 },
-    workers: Math.min(options.workers, layout.shards),
+    workers,
     setup: {
       dataDirectory: options.dataDirectory,
       shardsTotal: layout.shards,
@@ -288,7 +304,7 @@ function newWorkers(
       blockSegmentBytesMax: options.blockSegmentBytesMax,
       residentBytesMax: Math.floor((options.headResidentBytes ?? cacheBytes(memory, 'headChunks', residentBytesMax)) / options.workers),
       memory,
-      workers: Math.min(options.workers, layout.shards),
+      workers,
       ...(options.headSegmentBytes !== undefined && { headSegmentBytes: options.headSegmentBytes }),
       exemplarsMax: Math.floor(options.exemplarsMax / options.workers),
       snapshotEveryMs: options.snapshotEveryMs ?? snapshotEveryMs,
@@ -313,7 +329,8 @@ function newAppender(
   const appender = new LogAppender({
     log,
     clock,
-    shards,
+    shards: hive?.shards ?? shards,
+    firstShards: shards,
     publisher,
     lingerMs: hive === undefined ? lingerMs : hiveLingerMs,
     appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
@@ -327,6 +344,7 @@ function newAppender(
       safeAgeMs: options.chunkRangeMs * (1 / 2 - 1 / 8),
       resendsFrom: (shard: number) => hive.resendsFrom(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
+      beforeUnacked: (shard: number) => hive.beforeUnacked(shard),
       refusal: () => hive.refusal(),
     }),
   })
@@ -336,10 +354,17 @@ function newAppender(
 }
 
 /** The limits that this node's records carry; null if there are none, or if a node of the hive could not apply them. */
-function shardLimits(options: StorageOptions, settings: StorageSettings, shards: number, hive: HivePart | undefined): ShardLimits | null {
+function shardLimits(
+  options: StorageOptions,
+  settings: StorageSettings,
+  shard: number,
+  total: number,
+  hive: HivePart | undefined,
+): ShardLimits | null {
+  const shards = modulusOf(shard, total)
   // An agent forwards the log, whatever its head refuses
   if (options.forgetsChunks === true) return null
-  const headBytesMax = hive === undefined ? (options.memory?.headBytes ?? Infinity) / shards : hive.shardHeadBytes()
+  const headBytesMax = hive === undefined ? (options.memory?.headBytes ?? Infinity) / shards : hive.shardHeadBytes(shard)
   const { seriesMax, labels } = settings.seriesLimits ?? noSeriesLimits
   const enforced = labels.filter(({ isEnforced }) => isEnforced)
   if (headBytesMax === null || (headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0)) return null

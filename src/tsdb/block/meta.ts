@@ -50,7 +50,10 @@ export type BlockMeta = Readonly<{
   maxTime: number
   stats: BlockStats
   compaction: BlockCompaction
-  /** The shard that wrote the block, and its generation; null for blocks of other programs. */
+  /**
+   * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus that the shard had then
+   * (protocols/bus/shard-numbers.ts), or 1 if it had never split.
+   */
   shard: BlockShard | null
 }>
 export type BlockShard = Readonly<{ shard: number; generation: number }>

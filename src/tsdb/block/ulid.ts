@@ -57,6 +57,11 @@ export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs:
   return time + letters(offset, 10) + letters(shard, 2) + rest
 }
 
+/** A new name for a copy of a block. It keeps the letters that determine the block's precedence over overlapping blocks. */
+export function derivedUlid(ulid: string, identity: string): string {
+  return ulid.slice(0, 20) + ulidFrom(0, `${ulid} ${identity}`).slice(20)
+}
+
 /** The part of the name of a block with late samples that follows the order of the log. */
 export function logPlaceOf(lateUlid: string): string {
   return lateUlid.slice(10, 20)

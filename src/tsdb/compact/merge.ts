@@ -7,7 +7,7 @@ import type { Disk } from '../../ports/disk.ts'
 import type { Interval } from '../block/intervals.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
 import { decodeAt } from '../block/corrupt.ts'
-import { byPrecedence, type BlockMeta } from '../block/meta.ts'
+import { byPrecedence, type BlockMeta, type BlockShard } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'
 import { compactedUlid } from '../block/ulid.ts'
 import { BlockWriter } from '../block/writer.ts'
@@ -18,6 +18,9 @@ import { mergedDescription } from './plan.ts'
 
 /** Number of series written between two pauses. A step is so short that queries of the same worker do not notice it. */
 const seriesPerStep = 64
+
+/** Makes a compaction leave out the series that a split has given to other shards. `shard` is that of the new block. */
+export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels) => boolean }>
 
 /**
  * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new block is open.
@@ -34,13 +37,15 @@ export function* compactBlocks(
   segmentBytesMax = segmentBytesDefault,
   floats: FloatEncoding = 'xor',
   joinedBytesMax?: number,
+  filter?: SeriesFilter,
 ): Steps<BlockMeta | null> {
   const sorted = [...blocks].sort((a, b) => a.meta.minTime - b.meta.minTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
   const metas = sorted.map((block) => block.meta)
-  const description = mergedDescription(metas)
+  const description = { ...mergedDescription(metas), ...(filter !== undefined && { shard: filter.shard }) }
+  const filtered = filter === undefined ? '' : `/${filter.shard.generation}`
   const ulid = compactedUlid(
     description.maxTime,
-    metas.map((meta) => `${meta.ulid}+${meta.stats.numTombstones}`),
+    metas.map((meta) => `${meta.ulid}+${meta.stats.numTombstones}${filtered}`),
   )
   const writer = new BlockWriter(disk, parent, ulid, segmentBytesMax)
   let finished = false
@@ -48,7 +53,7 @@ export function* compactBlocks(
     let series = 0
     const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
     for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime)) {
-      writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
+      if (filter?.keeps(labels) !== false) writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
       if (++series % seriesPerStep === 0) yield
     }
     const meta = yield* writer.finishing(() => description)

@@ -131,7 +131,7 @@ export class Head {
       i = end
     }
     if (pairs.length !== n) pairs.length = n
-    const known = this.#table.find(hash, pairs, this.hashes, this.labelLists)
+    const known = this.#table.find(hash, pairs, this, shard)
     if (known >= 0) return known
     return this.#create(hash, pairs, shard, createdUs)
   }
@@ -150,7 +150,7 @@ export class Head {
       i = end
     }
     if (pairs.length !== n) pairs.length = n
-    return pairs.includes(-1) ? -1 : this.#table.find(hashRange(view, from, to, 0) >>> 0, pairs, this.hashes, this.labelLists)
+    return pairs.includes(-1) ? -1 : this.#table.find(hashRange(view, from, to, 0) >>> 0, pairs, this)
   }
 
   labels(series: number): Labels {

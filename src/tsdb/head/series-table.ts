@@ -2,6 +2,8 @@
 import { firstCapacity } from '../../base/grow-column.ts'
 import type { LabelLists } from './label-lists.ts'
 
+type SeriesColumns = Readonly<{ hashes: Uint32Array; labelLists: LabelLists; shards: ArrayLike<number> }>
+
 export class SeriesTable {
   #slots = new Uint32Array(firstCapacity)
 
@@ -9,13 +11,16 @@ export class SeriesTable {
     return this.#slots.byteLength
   }
 
-  /** The series with this hash and these pairs; −1 if there is none. @param hashes the hashes of all series. */
-  find(hash: number, pairs: readonly number[], hashes: Uint32Array, lists: LabelLists): number {
+  /**
+   * The series with this hash and these pairs; −1 if there is none.
+   * @param shard limits the search to one shard, because a shard that has yet to split has the same series as its child. −1: any shard.
+   */
+  find(hash: number, pairs: readonly number[], { hashes, labelLists, shards }: SeriesColumns, shard = -1): number {
     const slots = this.#slots
     const mask = slots.length - 1
     let slot = hash & mask
     for (let entry = slots[slot]!; entry !== 0; entry = slots[(slot = (slot + 1) & mask)]!)
-      if (hashes[entry - 1] === hash && lists.equals(entry - 1, pairs)) return entry - 1
+      if (hashes[entry - 1] === hash && labelLists.equals(entry - 1, pairs) && (shard < 0 || shards[entry - 1] === shard)) return entry - 1
     return -1
   }
 

@@ -81,6 +81,13 @@ export class SeriesUsage {
   count(pair = all): number {
     const known = this.#counts.get(pair)
     if (known !== undefined) return known
+    const count = this.countOnce(pair)
+    if (pair === all || this.#head.postings.count(pair) >= cachedFrom) this.#counts.set(pair, count)
+    return count
+  }
+
+  /** Like `count`, but does not keep the number up to date, which would slow down every new series. */
+  countOnce(pair = all): number {
     const { alive, shards, postings, count: end } = this.#head
     const list = pair === all ? null : postings.list(pair)
     let count = 0
@@ -88,7 +95,6 @@ export class SeriesUsage {
       const series = list === null ? i : list[i]!
       if (shards[series] === this.#shard && alive[series] === 1 && this.isActive(series)) count++
     }
-    if (list === null || list.length >= cachedFrom) this.#counts.set(pair, count)
     return count
   }
 

@@ -58,6 +58,8 @@ export type ShardState = Readonly<{
   lacksUntilMs?: number
   /** Offset of the shard's last rewind. Missing if there was none. Older versions ignore it. */
   rewoundAt?: number
+  /** The shard's modulus (protocols/bus/shard-numbers.ts). Missing if it has never split. */
+  modulus?: number
   /** Missing without series limits. Older versions ignore it. */
   limiter?: LimiterState
   minTime: number
@@ -148,16 +150,17 @@ export function partsOf(bytes: Uint8Array): Parts {
  * Adds the series of a checked snapshot to the head. After all snapshots, `index` of the head is to be called.
  * Keeps no reference to `bytes`.
  * Throws PromhiveError STORAGE_CORRUPT if the parts contradict each other.
+ * @param shard the shard that gets the series, if it may not be the one that wrote them: a new shard starts from its parent's snapshot.
  */
-export function restoreSnapshot(head: Head, bytes: Uint8Array): ShardState {
+export function restoreSnapshot(head: Head, bytes: Uint8Array, shard?: number): ShardState {
   const parts = partsOf(bytes)
-  const state = restoreParts(head, parts)
+  const state = restoreParts(head, parts, shard ?? parts.meta.shard)
   if (parts.unpacked !== null) freeColumn(parts.unpacked)
   return state
 }
 
-function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardState {
-  const { shard, series: n } = meta
+function restoreParts(head: Head, { meta, sections, isFirst }: Parts, shard: number): ShardState {
+  const { series: n } = meta
   const unfit = (what: string): PromhiveError =>
     new PromhiveError('STORAGE_CORRUPT', `cannot restore snapshot of shard ${shard}: its parts do not fit (${what})`)
   const createdBytes = meta.dated === true ? sections.pop() : undefined
@@ -259,11 +262,12 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts): ShardStat
     ...(meta.arrivals !== undefined && { arrivals: meta.arrivals }),
     ...(meta.lacksUntilMs !== undefined && { lacksUntilMs: meta.lacksUntilMs }),
     ...(meta.rewoundAt !== undefined && { rewoundAt: meta.rewoundAt }),
+    ...(meta.modulus !== undefined && { modulus: meta.modulus }),
     ...(meta.limiter !== undefined && { limiter: meta.limiter }),
     minTime: meta.minTime,
     maxTime: meta.maxTime,
     cutUntil: meta.cutUntil,
-    totals: meta.totals,
+    totals: shard === meta.shard ? meta.totals : [],
     publishers,
     exemplars: meta.exemplars.map(({ series, exemplar }) => ({ series: first + series, exemplar })),
   }

@@ -53,6 +53,12 @@ export default function ClusterPage() {
         {short > lost && `${short - lost} of ${status.shards.length} shards have fewer than ${status.copies} copies that answer. `}
         {status.shards.length} shards, {status.copies} copies each.
       </p>
+      {status.shardsWanted > status.shards.length && (
+        <p>
+          <progress aria-label="Progress of the split" value={status.shards.length} max={status.shardsWanted} /> Splitting:{' '}
+          {status.shards.length} of {status.shardsWanted} shards exist.
+        </p>
+      )}
       <Nodes nodes={status.nodes} copies={replicas} />
       <Moves status={status} copies={replicas} />
       <h2>Shards</h2>

@@ -18,7 +18,7 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
   let fails = true
   const seen = []
   const workers = {
-    requestAll: (_, { directory }) => {
+    snapshotTo: (directory) => {
       seen.push(disk.list('data/snapshots'))
       disk.makeDirectory(`${directory}/01BLOCK`)
       return fails ? Promise.reject(new Error('disk full')) : Promise.resolve([])
@@ -38,12 +38,12 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
 it('serves a backup in pieces for as long as it is read', async () => {
   const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock()]
   const sizes = { same: backupPieceBytes, larger: backupPieceBytes + 1 }
-  const requestAll = (_, { directory }) => {
+  const snapshotTo = (directory) => {
     disk.makeDirectory(`${directory}/B`)
     for (const [name, bytes] of Object.entries(sizes)) disk.write(`${directory}/B/${name}`, new Uint8Array(bytes))
     return Promise.resolve([])
   }
-  const admin = adminOf(disk, { requestAll }, clock)
+  const admin = adminOf(disk, { snapshotTo }, clock)
   const { name, parts } = await admin.startBackup()
   expect(parts).toEqual([{ node: '', files: ['larger', 'same'].map((file) => ({ path: `B/${file}`, bytes: sizes[file] })) }])
   const lengths = []

@@ -1,7 +1,6 @@
 // Which blocks a storage worker serves, deletes and merges, as files come and go in its data directory.
 import { expect, it } from 'vitest'
 import { BlockCompaction } from '../../../actors/storage-shard/worker/block-compaction.ts'
-import { generation } from '../../../actors/storage-shard/worker/block-cut.ts'
 import { BlockDeletions } from '../../../actors/storage-shard/worker/block-deletions.ts'
 import { BlockMetrics } from '../../../actors/storage-shard/worker/block-metrics.ts'
 import { WorkerBlocks } from '../../../actors/storage-shard/worker/blocks.ts'
@@ -14,7 +13,7 @@ import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
 const range = 1_000
 const ulidOf = (name) => ulidFrom(1_700_000_000_000, name)
-const of = (shard) => ({ shard, generation })
+const of = (shard) => ({ shard, generation: 1 })
 
 /** A worker with some of two shards. `files` are blocks: name, shard or null for another program's, window, and what differs. */
 function worker(shards, files, number = 0) {
@@ -37,7 +36,7 @@ function worker(shards, files, number = 0) {
   }
   for (const file of files) write(...file)
   const setup = { dataDirectory: '/data', shardsTotal: 2, worker: number, chunkRangeMs: range, blocks: { maxBlockMs: range * 10 } }
-  const open = new Map(shards.map((shard) => [shard, {}]))
+  const open = new Map(shards.map((shard) => [shard, { id: shard, modulus: 1 }]))
   const metrics = new BlockMetrics()
   const jobs = new WorkerJobs(clock, 0)
   const common = { disk, clock, jobs, setup, log, metrics }
@@ -79,7 +78,7 @@ it('notices blocks that come and go, and shards', () => {
   blocks.reload()
   expect(served()).toEqual(['second', 'first'])
   disk.remove(`/data/${ulidOf('first')}`)
-  open.set(1, {})
+  open.set(1, { id: 1, modulus: 1 })
   blocks.reload()
   expect(read()).toEqual(['other', 'second'])
 })

@@ -1,4 +1,5 @@
 // What a node does with its replica of a shard, for each thing that the table of the hive may say and each replica that the node may have.
+import { modulusOf } from '../../../../protocols/bus/shard-numbers.ts'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
@@ -33,6 +34,8 @@ function node(rows, held, changes = {}) {
     positionOf: (shard) => (replicas.has(shard) ? { log: replicas.get(shard), offset: 5 } : null),
     hold: async (shard) => void (done.push(`open ${shard}`), replicas.set(shard, 1)),
     drop: async (shard) => void (done.push(`drop ${shard}`), replicas.delete(shard)),
+    modulusOf: (shard) => modulusOf(shard, rows.length),
+    awaitsSplit: () => false,
     isFollowing: () => true,
     appliedTo: () => 5,
     receivedTo: () => 5,

@@ -1,0 +1,115 @@
+// Begins the splits that the table asks for, one shard at a time. The leader of the next shard appends a marker to its log: an empty record
+// with twice the modulus. Each replica splits when it meets that record (replica-split.ts), and one of them then adds the child to the
+// table (log-changes.ts). Further markers have no effect, so any node may repeat this step.
+import { nextToSplit, wantedShards } from '../../cluster/placement/plan-splits.ts'
+import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
+import type { SharedLog } from '../../cluster/ports.ts'
+import { markModulus, WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
+import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { ShardId } from '../../src/model/ids.ts'
+import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
+import type { Clock, Timer } from '../../src/ports/clock.ts'
+import { leaderOf, type Membership } from '../membership/membership.ts'
+import { pollEveryMs } from '../membership/timers.ts'
+import type { StorageWorkers } from '../storage-shard/main/workers.ts'
+import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
+import type { ShardReplicas } from './shard-replicas.ts'
+
+export type ShardSplitterDependencies = Readonly<{
+  membership: Membership
+  workers: Pick<StorageWorkers, 'modulusOf' | 'receivedTo' | 'isFollowing'>
+  replicas: Pick<ShardReplicas, 'isInUse' | 'followsLog'>
+  log: Pick<SharedLog, 'append' | 'restart' | 'end'>
+  clock: Clock
+  logger: Logger
+}>
+
+/** Based on a node number that neither a real node nor an alias has. */
+const markerPublisher = (2 ** 20 + 1) * publisherEpochs
+
+export class ShardSplitter {
+  readonly #deps: ShardSplitterDependencies
+  /** The present and the wanted number of shards, with the revision in which this node first saw them. */
+  #seen = { shards: 0, wanted: 0, revision: 0 }
+  /** Why NATS has refused the last attempt of this node; '' if it has not. */
+  #failure = ''
+  #timer: Timer | null = null
+  #stopped = false
+
+  constructor(deps: ShardSplitterDependencies) {
+    this.#deps = deps
+    this.#later()
+  }
+
+  #later(): void {
+    if (!this.#stopped) this.#timer = this.#deps.clock.after(pollEveryMs, () => void this.#poll().finally(() => this.#later()))
+  }
+
+  /** Describes the progress of the splits; empty if the hive has all its shards. */
+  progress(): string[] {
+    const { table } = this.#deps.membership
+    const shard = nextToSplit(table)
+    if (shard === null) return []
+    const why = this.#obstacle(shard) ?? this.#failure
+    return [`shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === '' ? '' : ` (${why})`}`]
+  }
+
+  /** What a shard's split waits for; null if it can begin. */
+  #obstacle(shard: ShardId): string | null {
+    const { membership } = this.#deps
+    const { rows, nodes } = membership.table
+    const down = nodes.filter(({ number, state }) => state !== 'left' && !membership.isAlive(number))
+    if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
+    const { learning, partial = [] } = rows[shard]!
+    const isSettled = learning.length + partial.length === 0 && owedUntilMs(membership, shard) === -Infinity
+    return isSettled ? null : `waiting for a replica of shard ${shard}`
+  }
+
+  /** Whether all members know that a split is next. Their writers then spool each record that they do not wait for (hive-log.ts). */
+  #isAnnounced(): boolean {
+    const { membership } = this.#deps
+    const { table } = membership
+    const [shards, wanted] = [table.rows.length, wantedShards(table)]
+    if (shards !== this.#seen.shards || wanted !== this.#seen.wanted) this.#seen = { shards, wanted, revision: table.revision }
+    return table.nodes.every(({ number, state }) => state === 'left' || membership.revisionOf(number) >= this.#seen.revision)
+  }
+
+  async #poll(): Promise<void> {
+    const { membership, workers, replicas, log, logger } = this.#deps
+    const { table, number, isPartitioned } = membership
+    if (table.split === undefined || isPartitioned) return
+    const total = table.rows.length
+    try {
+      // After NATS has lost a marker, a shard may continue from a replica that has not split.
+      for (const shard of table.rows.keys()) {
+        const isAtEnd = replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
+        if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total)) await this.#mark(shard, modulusOf(shard, total))
+      }
+      const shard = nextToSplit(table)
+      const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
+      if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {
+        // If NATS has no room for the child's stream, the split must not begin.
+        await log.restart(total, 1)
+        await this.#mark(shard, 2 * modulusOf(shard, total))
+      }
+      this.#failure = ''
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      if (this.#failure !== messageOf(thrown)) logger.warn({ err: messageOf(thrown) }, 'Cannot split a shard now: retrying')
+      this.#failure = messageOf(thrown)
+    }
+  }
+
+  async #mark(shard: ShardId, modulus: number): Promise<void> {
+    const { log, clock } = this.#deps
+    const marker = markModulus(new WriteBatchBuilder().encode(clock.nowMs()), modulus)
+    const outcome = await log.append(shard, marker, { publisher: markerPublisher, sequence: modulus })
+    if ('why' in outcome) throw new PromhiveError('UNAVAILABLE', `cannot append to shard ${shard}: ${outcome.why}`)
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+}

@@ -1,0 +1,84 @@
+// Orders remote write across a split. The older samples of a new shard's series are in its parent's log,
+// and the parent's sender sends them.
+// Receivers reject samples that are out of order, so the child sends nothing to an endpoint until its ancestors have passed the split.
+// If NATS loses the parent's log before that, the parent's sender reads these samples from the child's replicas.
+import { splitLogOf } from '../../cluster/placement/plan-splits.ts'
+import type { VersionedValue } from '../../cluster/ports.ts'
+import { logOf } from '../../protocols/bus/cluster-table.ts'
+import { smallest } from '../../src/base/extremes.ts'
+import type { ShardId } from '../../src/model/ids.ts'
+import { parentOf } from '../../protocols/bus/shard-numbers.ts'
+import { leaderOf, type Membership } from '../membership/membership.ts'
+import type { EndpointPositions } from '../remote-write/positions.ts'
+import { longDeadlineMs } from '../membership/timers.ts'
+import { operations, type SamplesRequest, type SeriesColumns } from '../storage-shard/shared/operations.ts'
+import type { Peers } from './peers.ts'
+import { readSent, type Taken } from './sent-positions.ts'
+
+export type SplitSendingDependencies = Readonly<{
+  shard: ShardId
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
+  request: Peers['request']
+  sent: (shard: ShardId) => VersionedValue
+}>
+
+/** Allows for clocks that differ. Samples that both shards send are duplicates, which are normal after a lost log. */
+const overlapMs = 5_000
+
+const neededBy = ({ done }: EndpointPositions): number => smallest(done.map((row) => row[0]!))
+
+export class SplitSending {
+  readonly #deps: SplitSendingDependencies
+  /** The endpoints that need not wait any more. */
+  readonly #passed = new Set<string>()
+
+  constructor(deps: SplitSendingDependencies) {
+    this.#deps = deps
+  }
+
+  /** The progress with which a new shard begins: all endpoints of its parent at the start of its first log. Null if there are none. */
+  async initial(first: number): Promise<Taken | null> {
+    const { shard, sent } = this.#deps
+    const parent = await readSent(sent(parentOf(shard)))
+    if (parent === null) return null
+    const start = [Float64Array.of(first, 0)]
+    return {
+      owner: 0,
+      version: 0,
+      endpoints: new Map(Array.from(parent.endpoints.keys(), (key) => [key, { done: start, sending: start }])),
+    }
+  }
+
+  /** Whether the shard may send to an endpoint. Throws UNAVAILABLE if NATS does not respond. */
+  async allows(key: string): Promise<boolean> {
+    const { membership, sent } = this.#deps
+    for (let { shard } = this.#deps; !this.#passed.has(key); shard = parentOf(shard)) {
+      const split = splitLogOf(membership.table.rows[shard]!)
+      if (split === undefined) break
+      const parent = await readSent(sent(parentOf(shard)))
+      const positions = parent?.endpoints.get(key)
+      // Positions before the parent's current log stand for times, and cannot be compared with the split's offset.
+      const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
+      if (parent === null || (positions !== undefined && neededBy(positions) < passed)) return false
+    }
+    this.#passed.add(key)
+    return true
+  }
+
+  /** The samples in a range that were in this shard's log, and that splits have given to other shards since. Throws UNAVAILABLE. */
+  async movedSamples(range: SamplesRequest): Promise<SeriesColumns[]> {
+    const { shard, membership, request } = this.#deps
+    const { rows } = membership.table
+    const read = async (other: ShardId): Promise<readonly SeriesColumns[]> => {
+      let child = other
+      while (parentOf(child) > shard) child = parentOf(child)
+      const splitMs = other > shard && parentOf(child) === shard ? splitLogOf(rows[child]!)?.splitMs : undefined
+      if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
+      const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
+      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isPatient: true }
+      const ask = { kind: 'ask', operation: operations.samples.name, question, ...about } as const
+      return ((await request(leaderOf(membership, other), ask, longDeadlineMs)) as SeriesColumns[][]).flat()
+    }
+    return (await Promise.all(Array.from(rows.keys(), read))).flat()
+  }
+}

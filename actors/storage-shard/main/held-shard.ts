@@ -1,0 +1,56 @@
+// The main thread's view of a shard that a storage worker holds (workers.ts).
+import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+
+/** A replay in progress. `done` is called when the records up to offset `end` are applied. */
+type Replay = { end: number; readonly done: () => void }
+
+export type HeldShard = {
+  /**
+   * `opening`: the worker is loading the shard, or restarting. `joining`: this node is finding out where the shard's log continues. Every
+   * transition creates a new object, so that asynchronous work can detect by identity that its state has ended.
+   */
+  state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
+  /** Offset of the last applied record. */
+  applied: number
+  /** First offset of the log that the shard follows; null until the shard is open. */
+  log: number | null
+  /** The modulus of the shard (protocols/bus/shard-numbers.ts). A lower bound until the shard is open. */
+  modulus: number
+  /** While the shard splits, the modulus that it had before; otherwise null. */
+  splitsFrom: number | null
+  replay: Replay | null
+  /** Called when the worker has loaded the shard. */
+  onOpened: () => void
+  /** Stops following the log. */
+  unfollow: () => void
+}
+
+export function newShard(shard: number, shardsTotal: number): HeldShard {
+  const modulus = Math.max(shardsTotal, firstModulusOf(shard))
+  return {
+    state: { kind: 'opening' },
+    applied: 0,
+    log: null,
+    modulus,
+    splitsFrom: null,
+    replay: null,
+    onOpened: () => {},
+    unfollow: () => {},
+  }
+}
+
+/** Stops following a shard's log and wakes everything that waits for the shard. Called when it is removed or must be reopened. */
+export function close(held: HeldShard): void {
+  held.state = { kind: 'opening' }
+  held.log = null
+  held.splitsFrom = null
+  held.unfollow()
+  held.unfollow = () => {}
+  held.onOpened()
+  endReplay(held)
+}
+
+export function endReplay(held: HeldShard): void {
+  held.replay?.done()
+  held.replay = null
+}

@@ -1,0 +1,73 @@
+// The files of a shard's split (docs/internals/replication.md#splitting-a-shard). The child begins as hard links to its parent's head
+// snapshot and blocks, so a split copies no samples. Each of the two then removes the other's series from its head. Their blocks are *wide*
+// until compaction has rewritten them: they still have series of both, and are read through a hash filter.
+import { ByteWriter } from '../../../src/base/bytes.ts'
+import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
+import type { ShardId } from '../../../src/model/ids.ts'
+import { placementHash } from '../../../src/model/label-bytes.ts'
+import { linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { writeMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
+import { derivedUlid } from '../../../src/tsdb/block/ulid.ts'
+import { linkShardFiles, removeReplicaFiles, shardDirectory } from '../shared/shard-files.ts'
+import type { Shard } from './shard.ts'
+
+type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[] }>
+
+/** Creates the child's files from the parent's newest snapshot and its blocks. The child's directory appears last, when all is durable. */
+export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, child: ShardId): void {
+  const own = shardDirectory(dataDirectory, child)
+  const unfinished = `${dataDirectory}/promhive/incoming/child-${child}`
+  removeReplicaFiles(disk, dataDirectory, child)
+  disk.remove(unfinished)
+  disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+  for (const { path, meta } of parent.blocks) {
+    const linked = childMeta(meta, child)
+    const target = `${dataDirectory}/${linked.ulid}`
+    disk.remove(`${target}.tmp`)
+    linkBlock(disk, path, `${target}.tmp`)
+    writeMeta(disk, `${target}.tmp`, linked)
+    disk.rename(`${target}.tmp`, target)
+  }
+  disk.syncDirectory(dataDirectory)
+  makeDurableDirectory(disk, `${unfinished}/shard/chunks`)
+  linkShardFiles(disk, dataDirectory, parent.shard, unfinished)
+  for (const directory of ['shard/chunks', 'shard']) disk.syncDirectory(`${unfinished}/${directory}`)
+  disk.rename(`${unfinished}/shard`, own)
+  disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+  disk.remove(unfinished)
+}
+
+/** The sources are renamed too: a shard skips a cut if any block lists the name of that cut's block as a source. */
+function childMeta(meta: BlockMeta, child: ShardId): BlockMeta {
+  const rename = (ulid: string): string => derivedUlid(ulid, `shard ${child}`)
+  return {
+    ...meta,
+    ulid: rename(meta.ulid),
+    shard: { ...meta.shard!, shard: child },
+    compaction: { ...meta.compaction, sources: meta.compaction.sources.map(rename), parents: [] },
+  }
+}
+
+/** Gives a shard a larger modulus, and removes the series that now belong to other shards from its head. */
+export function narrowShard(shard: Shard, modulus: number): void {
+  const { head } = shard
+  shard.modulus = modulus
+  const labels = new ByteWriter(1024)
+  const isOther = (series: number): boolean => {
+    labels.length = 0
+    head.writeLabels(series, labels)
+    return (placementHash(labels) & (modulus - 1)) !== shard.id
+  }
+  const others = new Set(shard.members().filter(isOther))
+  head.views.beforeRemoval()
+  for (const { refs } of shard.publishers.values())
+    for (let ref = 0; ref < refs.length; ref++) if (others.has(refs[ref]! - 1)) refs[ref] = 0
+  for (const series of others) {
+    head.holders[series] = 0
+    head.outOfOrder.delete(series, -Infinity, Infinity)
+  }
+  head.removeSeries(others)
+  shard.forget(others)
+  shard.limiter.samplesRemoved(0)
+}

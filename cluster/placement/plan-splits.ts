@@ -1,0 +1,64 @@
+// Pure functions over the table for splitting shards (docs/internals/replication.md#splitting-a-shard). `split.to` says how many shards the
+// hive should have. They split one at a time, and each split adds the row of its child.
+import {
+  allRead,
+  firstShardsOf,
+  recordFormats,
+  type ClusterTable,
+  type LaterLog,
+  type TableRow,
+} from '../../protocols/bus/cluster-table.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { ShardId } from '../../src/model/ids.ts'
+import { hiveShardsMax, parentOf, powerOfTwoAbove } from '../../protocols/bus/shard-numbers.ts'
+
+/** The number of shards that the hive will have when all splits are done. */
+export function wantedShards({ split, rows }: Pick<ClusterTable, 'split' | 'rows'>): number {
+  return split?.to ?? rows.length
+}
+
+/** The shard that splits next; null if the hive has all its shards. */
+export function nextToSplit(table: Pick<ClusterTable, 'split' | 'rows'>): ShardId | null {
+  return table.rows.length < wantedShards(table) ? parentOf(table.rows.length) : null
+}
+
+/** The change by which the hive grows to `to` shards; null if that is its target already. Throws BAD_REQUEST if it cannot. */
+export function withWantedShards(table: ClusterTable, to: number): Partial<ClusterTable> | null {
+  const refuse = (why: string): never => {
+    throw new PromhiveError('BAD_REQUEST', `cannot reshard: ${why}`, { shards: to })
+  }
+  const { rows, nodes } = table
+  if (!(to <= hiveShardsMax) || to !== powerOfTwoAbove(to)) refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
+  if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
+  if (to === wantedShards(table)) return null
+  const older = nodes.filter((node) => !allRead({ ...table, nodes: [node] }, recordFormats.splits)).map(({ name }) => name)
+  if (older.length > 0) refuse(`upgrade or drain the nodes that run a release before 0.2.0: ${older.join(', ')}`)
+  return { split: { from: firstShardsOf(table), to } }
+}
+
+/** Adds the row of the next child, whose replicas are those of its parent. It lists the parent's logs too, as its own earlier ones. */
+export function withChild(table: ClusterTable, log: Required<Pick<LaterLog, 'first' | 'base' | 'splitMs'>>): Partial<ClusterTable> {
+  const { rows } = table
+  const { ready, logs = [] } = rows[parentOf(rows.length)]!
+  // The parent's row reports the lost records.
+  const inherited = logs.map((one): LaterLog => ({ ...one, gone: undefined }))
+  return {
+    rows: [...rows, { ready, learning: [], logs: [...inherited, log] }],
+    split: { from: firstShardsOf(table), to: Math.max(wantedShards(table), powerOfTwoAbove(rows.length + 1)) },
+  }
+}
+
+/** The first log of a shard that a split has created; undefined for other shards. Its `base` is the parent's offset at the split. */
+export function splitLogOf({ logs = [] }: TableRow): LaterLog | undefined {
+  return logs.findLast(({ splitMs }) => splitMs !== undefined)
+}
+
+/** Adds to a table the shards that only an earlier one has. NATS may lose the newest changes of a table, but a split cannot be undone. */
+export function withShardsOf(table: ClusterTable, earlier: ClusterTable): ClusterTable {
+  if (table.hive !== earlier.hive || earlier.rows.length <= table.rows.length) return table
+  return {
+    ...table,
+    rows: [...table.rows, ...earlier.rows.slice(table.rows.length)],
+    split: { from: firstShardsOf(earlier), to: Math.max(wantedShards(table), wantedShards(earlier)) },
+  }
+}

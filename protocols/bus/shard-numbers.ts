@@ -1,0 +1,54 @@
+// Which series a shard has. Shard `s` has those whose placement hash is `s` modulo the shard's modulus, a power of two. A split doubles the
+// modulus of one shard, the parent, and gives half of its series to a new shard, the child. Shards split in the order of their numbers
+// (linear hashing), so the number of shards alone determines every modulus:
+//
+//   4 shards   0 mod 4   1 mod 4   2 mod 4   3 mod 4
+//   6 shards   0 mod 8   1 mod 8   2 mod 4   3 mod 4   4 mod 8   5 mod 8
+import { ByteWriter } from '../../src/base/bytes.ts'
+import type { ShardId } from '../../src/model/ids.ts'
+import { placementHash } from '../../src/model/label-bytes.ts'
+
+/** The most shards that a hive can have. */
+export const hiveShardsMax = 256
+
+/** The largest power of two that is not above `n`; 0 for 0. */
+export function powerOfTwoBelow(n: number): number {
+  return n === 0 ? 0 : 2 ** (31 - Math.clz32(n))
+}
+
+/** The smallest power of two that is not below `n`. */
+export function powerOfTwoAbove(n: number): number {
+  return n <= 1 ? 1 : 2 * powerOfTwoBelow(n - 1)
+}
+
+/** The modulus of a shard while there are `total` shards. */
+export function modulusOf(shard: ShardId, total: number): number {
+  const level = powerOfTwoBelow(total)
+  return shard < total - level || shard >= level ? 2 * level : level
+}
+
+/** The shard that has the series with this placement hash while there are `total` shards. */
+export function shardOfHash(hash: number, total: number): ShardId {
+  const level = powerOfTwoBelow(total)
+  const shard = hash & (2 * level - 1)
+  return shard < total ? shard : shard - level
+}
+
+/** The shard whose split creates this one. */
+export function parentOf(child: ShardId): ShardId {
+  return child - powerOfTwoBelow(child)
+}
+
+/** The modulus that a split gives to this new shard and its parent. */
+export function firstModulusOf(child: ShardId): number {
+  return 2 * powerOfTwoBelow(child)
+}
+
+const scratch = new ByteWriter(1024)
+
+/** The placement hash of the series with the canonical label bytes[from, to). */
+export function hashOfLabelBytes(bytes: Uint8Array, from: number, to: number): number {
+  scratch.length = 0
+  scratch.raw(bytes.subarray(from, to))
+  return placementHash(scratch)
+}

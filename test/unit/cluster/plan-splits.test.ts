@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest'
+import { nextToSplit, withChild, withShardsOf, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
+import { decodeTable, encodeTable, shardHeadBytes } from '../../../protocols/bus/cluster-table.ts'
+import { assertChange } from '../../../protocols/bus/table-invariants.ts'
+import { modulusOf, parentOf, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
+
+const node = { number: 1, name: 'a', zone: '', address: '', state: 'member', reads: 2, headBytes: 800 }
+const row = { ready: [1], learning: [] }
+const table = { format: 1, revision: 1, hive: 'h', secret: '', copies: 1, nodes: [node], rows: [row, row, row, row], work: [] }
+const changed = (before, change) => (assertChange(before, { ...before, ...change }), { ...before, ...change })
+const splitting = changed(table, withWantedShards(table, 8))
+const five = changed(splitting, withChild(splitting, { first: 2 ** 32, base: 7, splitMs: 1 }))
+
+it('gives every hash one shard, and moves it only from a parent to its child', () => {
+  for (let total = 1; total <= 256; total++) {
+    const hashes = Array.from({ length: 256 }, (_, hash) => hash)
+    const shards = hashes.slice(0, total)
+    const owners = hashes.map((hash) => shards.filter((shard) => hash % modulusOf(shard, total) === shard).join())
+    expect(owners).toEqual(hashes.map((hash) => `${shardOfHash(hash, total)}`))
+    const moved = hashes.filter((hash) => shardOfHash(hash, total + 1) !== shardOfHash(hash, total))
+    expect(moved.filter((hash) => shardOfHash(hash, total) !== parentOf(total) || shardOfHash(hash, total + 1) !== total)).toEqual([])
+  }
+})
+
+it.each([
+  [table, 2, 'has 4 shards, and shards cannot be merged'],
+  [five, 4, 'has 5 shards'],
+  ...[6, 0, -8, 8.5, 512, NaN].map((to) => [table, to, 'a power of two up to 256']),
+  [{ ...table, nodes: [node, { number: 2, name: 'old', state: 'draining' }] }, 8, 'a release before 0.2.0: old'],
+])('refuses order %#', (before, to, message) => expect(() => withWantedShards(before, to)).toThrow(message))
+
+it('takes back an order that has not begun', () => {
+  expect(withWantedShards(table, 4)).toBeNull()
+  expect([splitting, five, changed(splitting, withWantedShards(splitting, 4))].map(nextToSplit)).toEqual([0, 1, null])
+})
+
+it('is stored in a format that release 0.1 refuses', () => {
+  expect(decodeTable(encodeTable(five))).toMatchObject({ ...five, format: 3 })
+})
+
+it('keeps the shards that a restored table lacks', () => {
+  expect(withShardsOf({ ...table, revision: 1e6 }, five)).toEqual({ ...five, revision: 1e6 })
+  expect(withShardsOf(five, table)).toBe(five)
+})
+
+it('gives a shard that has not split twice the memory', () => {
+  expect([0, 1, 4].map((shard) => shardHeadBytes(five, shard))).toEqual([100, 200, 100])
+})
