@@ -487,7 +487,8 @@ export class MemberStorage implements HivePart {
     const { table } = this.#deps.membership
     const { rows } = table
     const owed = rows.filter((_, shard) => this.isLeader(shard) && owedUntilMs(this.#deps.membership, shard) > -Infinity).length
-    const lost = rows.filter((_, shard) => this.#workers?.holds(shard) === true && !this.#workers.isFollowing(shard)).length
+    const isLost = (shard: ShardId): boolean => this.#workers?.isFollowing(shard) === false && this.#replicas?.isSplitting(shard) !== true
+    const lost = rows.filter((_, shard) => isLost(shard)).length
     const outdated = this.#replicas?.outdated ?? 0
     return [
       ...(this.#splitter?.progress() ?? []),
