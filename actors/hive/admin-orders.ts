@@ -3,9 +3,8 @@ import type { AdminOrder } from '../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import type { Membership } from '../membership/membership.ts'
+import { longDeadlineMs } from '../membership/timers.ts'
 import type { Peers } from './peers.ts'
-
-const deadlineMs = 600_000
 
 /**
  * Returns the responses by the nodes' names, and throws if a node fails. Only removing deleted samples needs unresponsive nodes too.
@@ -38,7 +37,7 @@ export async function orderOthers(
   demandAllShards()
   const others = asked.filter(({ number }) => number !== membership.number)
   const responses = await Promise.all(
-    others.map(async ({ number, name }) => [name, await peers.request(number, order, deadlineMs)] as const),
+    others.map(async ({ number, name }) => [name, await peers.request(number, order, longDeadlineMs)] as const),
   )
   demandAllShards()
   return new Map(responses)

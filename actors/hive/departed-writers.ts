@@ -1,66 +1,38 @@
 // Frees the series of nodes that have left the hive. Replicas keep a writer's open series in memory until that writer restarts. Once a
-// removed node has been down for six hours, the first live member appends an empty record in its name to each shard, as if it had
-// restarted. Going through the log makes all replicas release the series at the same offset.
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+// removed node has been down for six hours, the planner appends an empty record in its name to each shard, as if it had restarted. Going
+// through the log makes all replicas release the series at the same offset.
+import { every, type Clock } from '../../src/ports/clock.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Log } from '../../cluster/ports.ts'
-import type { Membership } from '../membership/membership.ts'
+import { isPlanner, type Membership } from '../membership/membership.ts'
+import { abandonedMs } from '../membership/timers.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
-export type DepartedWritersDependencies = Readonly<{ membership: Membership; send: Log['append']; clock: Clock }>
+export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
 
-const pollEveryMs = 60_000
-const unresponsiveMsMin = 6 * 3_600_000
+const downMsMin = 6 * 3_600_000
 
-export class DepartedWriters {
-  readonly #deps: DepartedWritersDependencies
-  /** By removed node: the wall time at which it was first seen to be down. */
-  readonly #unresponsive = new Map<number, number>()
-  readonly #done = new Set<number>()
-  #timer: Timer
-
-  constructor(deps: DepartedWritersDependencies) {
-    this.#deps = deps
-    this.#timer = this.#later()
-  }
-
-  #later(): Timer {
-    return this.#deps.clock.after(pollEveryMs, () => {
-      this.#timer = this.#later()
-      void this.#poll()
-    })
-  }
-
-  async #poll(): Promise<void> {
-    const { membership, clock } = this.#deps
-    const { nodes } = membership.table
-    const isFirst = nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
-    for (const { number, state } of nodes) {
-      if (state !== 'left' || membership.isAlive(number)) {
-        this.#unresponsive.delete(number)
-        this.#done.delete(number)
-        continue
+/** Returns a function that stops this. */
+export function releaseDepartedWriters(deps: DepartedWritersDependencies): () => void {
+  const { membership, clock } = deps
+  const done = new Set<NodeId>()
+  const poll = async (): Promise<void> => {
+    for (const { number, state } of membership.table.nodes) {
+      if (state !== 'left' || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
+      else if (isPlanner(membership) && !done.has(number)) {
+        // An epoch is a start time in seconds, so this one lies after the node's last start and before its next one.
+        const epoch = Math.floor((clock.nowMs() - downMsMin / 2) / 1000)
+        if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
       }
-      const sinceMs = this.#unresponsive.get(number) ?? clock.nowMs()
-      this.#unresponsive.set(number, sinceMs)
-      if (!isFirst || this.#done.has(number) || clock.nowMs() - sinceMs < unresponsiveMsMin) continue
-      if (await this.#end(number, sinceMs)) this.#done.add(number)
     }
   }
+  return every(clock, abandonedMs, () => void poll())
+}
 
-  /** A publisher's epoch is its start time in seconds, so `sinceMs` gives an epoch after the node's last start and before its next one. */
-  async #end(node: NodeId, sinceMs: number): Promise<boolean> {
-    const { membership, send, clock } = this.#deps
-    const publisher = node * publisherEpochs + Math.ceil(sinceMs / 1000)
-    for (const shard of membership.table.rows.keys()) {
-      const { kind } = await send(shard, new WriteBatchBuilder().encode(clock.nowMs()), { publisher, sequence: 1 })
-      if (kind !== 'ok') return false
-    }
-    return true
-  }
-
-  stop(): void {
-    this.#timer.cancel()
-  }
+/** Appends an empty record of a publisher to each shard, which ends the earlier epochs of its node. Returns whether all have taken it. */
+export async function supersede(publisher: number, { membership, log, clock }: DepartedWritersDependencies): Promise<boolean> {
+  const empty = new WriteBatchBuilder().encode(clock.nowMs())
+  const outcomes = await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher, sequence: 1 })))
+  return outcomes.every(({ kind }) => kind === 'ok')
 }

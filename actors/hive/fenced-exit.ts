@@ -12,13 +12,13 @@ import type { Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import { nextToSplit } from '../../cluster/placement/plan-splits.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
-import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import type { Fence } from '../membership/member-machine.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { LogAppender } from '../storage-shard/main/appender.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
+import { supersede } from './departed-writers.ts'
 import type { HiveLog } from './hive-log.ts'
 import { seal } from './sealed-blocks.ts'
 import { retryMs } from '../membership/timers.ts'
@@ -71,8 +71,7 @@ async function resendRecords({ membership, appender, hiveLog, log, clock, random
     await appender.drain()
   }
   // An empty record of the alias' next epoch makes the replicas release its series.
-  const empty = new WriteBatchBuilder().encode(clock.nowMs())
-  await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher: alias + 1, sequence: 1 })))
+  await supersede(alias + 1, { membership, log, clock })
 }
 
 async function sealSamples(deps: FencedExitDependencies): Promise<void> {

@@ -83,8 +83,6 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** By shard: the publisher whose open series the log's replicas know. Any other one announces them before its next record. */
   readonly #announced = new Map<ShardId, number>()
 
-  /** Number of appends that NATS did not accept. */
-  failures = 0
   /** When NATS last rejected a record because the log was full. */
   #fullMs = -Infinity
   /** When a request to NATS last succeeded, and when one last failed. */
@@ -376,7 +374,6 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#noteResponse(isAnswered)
     this.#failingSinceMs = isAnswered ? Infinity : Math.min(this.#failingSinceMs, startMs)
     if (outcome.kind === 'ok') this.#written[shard] = outcome.offset
-    else this.failures++
     if (outcome.kind === 'full') this.#fullMs = this.#clock.monotonicMs()
     return outcome
   }

@@ -51,7 +51,12 @@ export type LogChangesDependencies = Readonly<{
 type Attempt = Readonly<{ polls: number; waitedMs: number; isOver: () => boolean }>
 /** `isBefore`: the table lists that node before this one, which breaks ties. */
 type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
-type Others = Readonly<{ positions: readonly OtherPosition[]; offsets: ReadonlyMap<number, number>; isUnresponsive: boolean }>
+type Others = Readonly<{
+  positions: readonly OtherPosition[]
+  offsets: ReadonlyMap<number, number>
+  applied: readonly Offset[]
+  isUnresponsive: boolean
+}>
 
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
@@ -144,7 +149,7 @@ export class LogChanges {
     if (isWaiting || !isLeft) return undefined
     // Save the replica first, because the new log will not contain its records.
     if (!(await save(shard)) && waitedMs < 2 * takeOverMs) return undefined
-    const gone = await this.#gone(shard, row, replica, isThere ? (base ?? 0) : 0)
+    const gone = await this.#gone(shard, row, replica.offset, others, isThere ? (base ?? 0) : 0)
     // Other nodes may have more records: unresponsive ones, partial replicas that kept going while all in-sync ones were down, and nodes
     // that have yet to drop a replica.
     const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
@@ -164,17 +169,9 @@ export class LogChanges {
    * Determines which records are permanently lost, by comparing the replica with the last applied offset that each live writer knows.
    * @param base the offset that the current log continues from, which bounds the loss; 0 if that log itself is lost.
    */
-  async #gone(shard: ShardId, row: TableRow, { offset }: ReplicaPosition, base: Offset): Promise<GoneRecords | undefined> {
-    const { membership, clock, request, appliedTo, newestMs, isTorn } = this.#deps
-    const { table, number } = membership
-    const others = table.nodes.filter((node) => node.state !== 'left' && node.number !== number && membership.isAlive(node.number))
-    const views = await Promise.allSettled(
-      others.map(
-        (node) => request(node.number, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs) as Promise<PeerView>,
-      ),
-    )
-    const appliedOffsets = views.map((view) => (view.status === 'fulfilled' ? (view.value.applied?.[0] ?? 0) : 0))
-    const applied = base > 0 ? [base] : [appliedTo(shard), ...appliedOffsets]
+  async #gone(shard: ShardId, row: TableRow, offset: Offset, others: Others, base: Offset): Promise<GoneRecords | undefined> {
+    const { clock, appliedTo, newestMs, isTorn } = this.#deps
+    const applied = base > 0 ? [base] : [appliedTo(shard), ...others.applied]
     return goneBehind(row, {
       offset, applied, newestMs: await newestMs(shard), isTorn: base === 0 && isTorn(shard, offset), nowMs: clock.nowMs(),
     }) // prettier-ignore
@@ -189,15 +186,20 @@ export class LogChanges {
     )
   }
 
-  /** Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones. */
+  /**
+   * Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones; `applied` has
+   * the result of each one's `appliedTo`.
+   */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, request } = this.#deps
     const { number, table } = membership
     const positions: OtherPosition[] = []
     const offsets = new Map<number, number>()
+    const applied: Offset[] = []
     let isUnresponsive = false
     const poll = async (node: NodeId): Promise<void> => {
       const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)) as PeerView
+      applied.push(view.applied?.[0] ?? 0)
       const position = view.places?.[0]
       if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return
@@ -211,6 +213,7 @@ export class LogChanges {
     return {
       positions,
       offsets,
+      applied,
       isUnresponsive: isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
     }
   }

@@ -2,7 +2,7 @@
 // served here: the files are put in a directory under ‹data›/promhive/outgoing, read in pieces, and removed on release.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import { every, type Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import type { AdminOrder, CopiedFile, PeerRequest, FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
@@ -11,7 +11,7 @@ import type { Base } from '../remote-write/announced.ts'
 import { operations, type Operation } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { addHints } from './hint-sender.ts'
-import { filesBelow } from './replica-fetcher.ts'
+import { transferredFiles } from './replica-fetcher.ts'
 import type { OwnReplicas } from './hive-holders.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
 import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
@@ -56,26 +56,16 @@ export class PeerResponder {
   readonly #deps: PeerResponderDependencies
   readonly #given = new Map<string, Given>()
   readonly #startMs: number
-  #timer: Timer
+  readonly stop: () => void
 
   constructor(deps: PeerResponderDependencies) {
     this.#deps = deps
     this.#startMs = deps.clock.monotonicMs()
     deps.disk.remove(this.#root)
-    this.#timer = this.#sweepLater()
-  }
-
-  /** Removes transfers that their receivers have abandoned. Their hard links would keep deleted blocks on the disk. */
-  #sweepLater(): Timer {
-    const { clock } = this.#deps
-    return clock.after(abandonedMs, () => {
-      this.#timer = this.#sweepLater()
-      for (const [transferId, { usedMs }] of this.#given) if (clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
+    // The hard links of transfers that their receivers have abandoned would keep deleted blocks on the disk.
+    this.stop = every(deps.clock, abandonedMs, () => {
+      for (const [transferId, { usedMs }] of this.#given) if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
     })
-  }
-
-  stop(): void {
-    this.#timer.cancel()
   }
 
   /** Lets other nodes read these files, for as long as the directory exists. */
@@ -161,7 +151,7 @@ export class PeerResponder {
       if (shards.length === 0) return []
       const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
-      return filesBelow(disk, directory).map((path) => ({ name: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
+      return transferredFiles(disk, directory)
     })
   }
 

@@ -2,7 +2,7 @@
 // and polls them every second and on membership changes. A separate sender without samples sends the metadata of this node's targets.
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Labels } from '../../src/model/labels.ts'
-import type { Timer } from '../../src/ports/clock.ts'
+import { every } from '../../src/ports/clock.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../remote-write/manager.ts'
@@ -35,8 +35,7 @@ export class HiveRemoteWrite {
   #metadata: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
   /** False until the first configuration is applied, because that may have endpoints. */
   #hasNoEndpoints = false
-  #timer: Timer | null = null
-  #unwatch: () => void = () => {}
+  #stopPolling: readonly (() => void)[] = []
 
   constructor(deps: HiveRemoteWriteDependencies) {
     this.#deps = deps
@@ -68,8 +67,8 @@ export class HiveRemoteWrite {
     const { hiveLog, membership, remoteWrite } = this.#deps
     hiveLog.sendAlong(true)
     this.#config = config
-    this.#unwatch = membership.onChange(() => void this.#poll())
-    this.#later()
+    const poll = (): void => void this.#poll()
+    this.#stopPolling = [membership.onChange(poll), every(remoteWrite.clock, pollEveryMs, poll)]
     await Promise.race([this.#poll(), remoteWrite.clock.sleep(requestDeadlineMs)])
   }
 
@@ -93,13 +92,6 @@ export class HiveRemoteWrite {
     await Promise.all(this.#senders.map((sender) => sender.poll()))
   }
 
-  #later(): void {
-    this.#timer = this.#deps.remoteWrite.clock.after(pollEveryMs, () => {
-      void this.#poll()
-      this.#later()
-    })
-  }
-
   /** Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none. */
   baseOf(shard: ShardId, before: Offset): Base | null {
     const offset = this.#file.bases(shard).findLast((one) => one < before)
@@ -120,8 +112,7 @@ export class HiveRemoteWrite {
   }
 
   async #end(): Promise<void> {
-    this.#timer?.cancel()
-    this.#unwatch()
+    for (const stop of this.#stopPolling) stop()
     const senders = this.#senders
     this.#senders = []
     this.#config = null

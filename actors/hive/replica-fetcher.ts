@@ -19,7 +19,6 @@ export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
   /** When the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
-  bytesFetched = 0
   /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
@@ -147,7 +146,6 @@ export class ReplicaFetcher {
   /** Waits as long as it takes to stay within `bytesPerSecond`. */
   async #pace(bytes: number): Promise<void> {
     const { clock, bytesPerSecond } = this.#deps
-    this.bytesFetched += bytes
     const now = clock.monotonicMs()
     this.#paidMs = Math.max(now, this.#paidMs) + (bytes / bytesPerSecond) * 1000
     if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
@@ -188,6 +186,11 @@ function blockOf(name: string): string {
 function isHere(disk: Disk, dataDirectory: string, name: string): boolean {
   const block = blockOf(name)
   return block !== '' && disk.exists(`${dataDirectory}/${block}`)
+}
+
+/** The files below a folder of a transfer's directory, with the names by which other nodes fetch them. */
+export function transferredFiles(disk: Disk, directory: string, folder = directory): CopiedFile[] {
+  return filesBelow(disk, folder).map((path) => ({ name: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
 }
 
 export function filesBelow(disk: Disk, directory: string): string[] {

@@ -5,6 +5,7 @@ import type { LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.t
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
 import { firstModulusOf } from '../../protocols/bus/shard-numbers.ts'
 import type { RetainedLog } from '../remote-write/manager.ts'
+import { pollEveryMs } from '../membership/timers.ts'
 import type { HiveLog } from './hive-log.ts'
 import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
@@ -12,7 +13,6 @@ import type { Offset, ShardId } from '../../src/model/ids.ts'
 const recentBytesMax = 1 << 20
 /** The minimum size at which a record is counted, because many small records take as long to read as a few large ones. */
 const recordBytesMin = 1 << 10
-const pollMs = 1_000
 /** How many records at the beginning of a new log may have samples that were already sent from the lost one. */
 const repeatedRecords = 200
 
@@ -40,7 +40,7 @@ export class SentLog implements RetainedLog {
   readonly shardShown: number
   readonly modulus: number
   readonly beginNew: number | undefined
-  readonly pollMs = pollMs
+  readonly pollMs = pollEveryMs
   readonly #deps: SentLogDependencies
   #recent: LogRecord[] = []
   /** The cached last records of the previous log, which NATS has lost. */

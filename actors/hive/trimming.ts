@@ -2,7 +2,7 @@
 // node in the shard's table row trims up to the lowest offset of all in-sync and learning replicas, once each of them has published one.
 // No other node needs to take over while that one is down: its own replica holds the log back until the planner has replaced it.
 import { smallest } from '../../src/base/extremes.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import { every, type Clock } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { housekeepingEveryMs } from '../membership/timers.ts'
@@ -18,52 +18,29 @@ export type TrimmingDependencies = Readonly<{
   clock: Clock
   membership: Membership
   log: Pick<Log, 'trim' | 'first'>
-  /** What this node needs. */
-  needs: () => readonly (readonly [shard: ShardId, offset: Offset])[]
+  /** The first offset that this node's replica needs; undefined if it has none, or does not know yet. */
+  needed: (shard: ShardId) => Offset | undefined
 }>
 
-export class Trimming {
-  readonly #deps: TrimmingDependencies
-  readonly #needs = new Map<number, ReadonlyMap<number, number>>()
-  readonly #unsubscribe: () => void
-  #timer: Timer | null = null
-  #stopped = false
-
-  constructor(deps: TrimmingDependencies) {
-    this.#deps = deps
-    this.#unsubscribe = deps.bus.subscribe(subject, ({ body }) => {
-      const { node, needs } = body as Needs
-      this.#needs.set(node, new Map(needs))
-    })
-    this.#later()
-  }
-
-  #later(): void {
-    if (this.#stopped) return
-    this.#timer = this.#deps.clock.after(housekeepingEveryMs, () => {
-      this.#poll()
-      this.#later()
-    })
-  }
-
-  #poll(): void {
-    const { bus, membership, log, needs } = this.#deps
+/** Returns a function that stops this. */
+export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDependencies): () => void {
+  const byNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
+  const hear = ({ node, needs }: Needs): void => void byNode.set(node, new Map(needs))
+  const unsubscribe = bus.subscribe(subject, ({ body }) => hear(body as Needs))
+  const stop = every(clock, housekeepingEveryMs, () => {
+    const { number, table, fence } = membership
     // A superseded process does not know what its node needs now.
-    if (membership.fence !== null) return
-    const own = { node: membership.number, needs: needs() } satisfies Needs
-    this.#needs.set(own.node, new Map(own.needs))
-    bus.publish(subject, { body: own })
-    membership.table.rows.forEach(({ ready, learning }, shard) => {
-      if (ready[0] !== membership.number) return
-      const offsets = [...ready, ...learning].map((node) => this.#needs.get(node)?.get(shard) ?? 0)
-      const before = smallest(offsets)
-      if (before > log.first(shard)) void log.trim(shard, before)
-    })
-  }
-
-  stop(): void {
-    this.#stopped = true
-    this.#timer?.cancel()
-    this.#unsubscribe()
+    if (fence !== null) return
+    const needs = table.rows.flatMap((_, shard) => (needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const]))
+    hear({ node: number, needs })
+    bus.publish(subject, { body: { node: number, needs } satisfies Needs })
+    for (const [shard, { ready, learning }] of table.rows.entries()) {
+      const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
+      if (ready[0] === number && before > log.first(shard)) void log.trim(shard, before)
+    }
+  })
+  return () => {
+    stop()
+    unsubscribe()
   }
 }

@@ -6,6 +6,7 @@ import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
+import { requestDeadlineMs, transferDeadlineMs } from '../membership/timers.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
 import type { PeerResponder } from './peer-responder.ts'
 import type { Peers } from './peers.ts'
@@ -18,9 +19,6 @@ export type WindowCollectorDependencies = Readonly<{
   own: Pick<PeerResponder, 'window' | 'take'>
   disk: Disk
 }>
-
-/** A node may have to read its largest blocks. */
-const deadlineMs = 1_800_000
 
 /**
  * Writes the blocks to a directory, which is emptied first. Returns their relative paths; [] if the hive has no samples in this window.
@@ -44,13 +42,13 @@ export async function collectWindow(
       own.take(transfer.copy, target)
       files = transfer.files
     } else {
-      const transfer = (await peers.request(node, request, deadlineMs)) as FileTransfer | null | undefined
+      const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer | null | undefined
       // Older versions do not know this request.
       if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
       try {
         await fetcher.fetchGiven(node, transfer, target)
       } finally {
-        await peers.request(node, { kind: 'release', copy: transfer.copy }, deadlineMs).catch(() => {})
+        await peers.request(node, { kind: 'release', copy: transfer.copy }, requestDeadlineMs).catch(() => {})
       }
       files = transfer.files
     }

@@ -50,8 +50,6 @@ export interface Membership {
   /** This node's number in the hive. */
   readonly number: NodeId
   readonly table: ClusterTable
-  /** The table's revision, which grows with each change. */
-  readonly version: number
   readonly work: WorkShare
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean

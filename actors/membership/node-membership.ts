@@ -134,10 +134,6 @@ export class NodeMembership implements Membership {
     return this.#localTable.table!
   }
 
-  get version(): number {
-    return this.table.revision
-  }
-
   get isPartitioned(): boolean {
     return this.#liveness.isPartitioned || this.#localTable.isMissing || this.fence !== null
   }

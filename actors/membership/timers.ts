@@ -33,6 +33,8 @@ export const viewDeadlineMs = 3 * replyMs
 export const requestDeadlineMs = 5_000
 /** For queries and snapshots. Pings end such a request earlier if the node fails (peers.ts). */
 export const longDeadlineMs = 600_000
+/** For requests that write or fetch whole blocks before they respond. */
+export const transferDeadlineMs = 3_600_000
 /** How long a recovery waits for an unreachable node, and how long queries avoid one. */
 export const absentPeerMs = 10_000
 /** How long a live node that is better suited for a task has to act, before another one does. */

@@ -23,3 +23,13 @@ export interface Timer {
 export function untilMark(clock: Clock, everyMs: number): number {
   return everyMs - (clock.nowMs() % everyMs)
 }
+
+/** Runs a task after each interval, until the returned function is called. */
+export function every(clock: Clock, intervalMs: number, task: () => void): () => void {
+  const run = (): void => {
+    timer = clock.after(intervalMs, run)
+    task()
+  }
+  let timer = clock.after(intervalMs, run)
+  return () => timer.cancel()
+}

@@ -10,7 +10,6 @@ const variadic = /^(Math\.\w+|Object\.assign|String\.from\w+|\w*Array(\.of)?|h)$
 /** Calls whose number of arguments does not depend on data, each with its bound. */
 const bounded = {
   'protocols/exposition/numbers.ts: String.fromCharCode.apply': 'at most 64 bytes',
-  'src/server/hive/member-storage.ts: log.append': 'a tuple of parameters',
   'src/tsdb/block/cursor.ts: String.fromCharCode.apply': 'at most 32 bytes',
 }
 

@@ -29,12 +29,12 @@ import {
 import { decodeTable, firstShardsOf, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../actors/hive/record-acks.ts'
-import { BroughtBlocks, broughtTransferId } from '../../../actors/hive/brought-blocks.ts'
+import { broughtTransferId, distributeBroughtBlocks } from '../../../actors/hive/brought-blocks.ts'
 import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
 import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
 import { HintSender } from '../../../actors/hive/hint-sender.ts'
-import { DepartedWriters } from '../../../actors/hive/departed-writers.ts'
-import { DataLossLogger } from '../../../actors/hive/data-loss-logger.ts'
+import { releaseDepartedWriters } from '../../../actors/hive/departed-writers.ts'
+import { logDataLoss } from '../../../actors/hive/data-loss-logger.ts'
 import { fencedExit } from '../../../actors/hive/fenced-exit.ts'
 import { handOver } from '../../../actors/hive/hand-over.ts'
 import { HiveHolders } from '../../../actors/hive/hive-holders.ts'
@@ -53,7 +53,7 @@ import { hiveShardsMax, modulusOf } from '../../../protocols/bus/shard-numbers.t
 import { Spool } from '../../../actors/hive/spool.ts'
 import { SpooledSeries } from '../../../actors/hive/spooled-series.ts'
 import { ShardReplicas } from '../../../actors/hive/shard-replicas.ts'
-import { Trimming } from '../../../actors/hive/trimming.ts'
+import { trimLogs } from '../../../actors/hive/trimming.ts'
 import { collectWindow } from '../../../actors/hive/window-collector.ts'
 import type { FindOthers } from '../../../actors/membership/lost-table.ts'
 import type { Fence } from '../../../actors/membership/member-machine.ts'
@@ -112,17 +112,15 @@ export class MemberStorage implements HivePart {
   /** For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all replicas. */
   readonly #found: ReadonlyMap<number, number>
   #hasEnded = true
-  #gone: DataLossLogger | null = null
   #received: ReceivedRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
   #responder: PeerResponder | null = null
   #fetcher: ReplicaFetcher | null = null
-  #brought: BroughtBlocks | null = null
-  #trimming: Trimming | null = null
-  #departedWriters: DepartedWriters | null = null
   #splitter: ShardSplitter | null = null
   #autoSplit: AutoSplit | null = null
+  /** Functions that stop the tasks in the background. */
+  #tasks: readonly (() => void)[] = []
   #remoteWrite: HiveRemoteWrite | null = null
   readonly #split = Promise.withResolvers<void>()
   readonly whenSplit = this.#split.promise
@@ -334,7 +332,7 @@ export class MemberStorage implements HivePart {
   }
 
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders {
-    const { clock, membership, log, bus, logger } = this.#deps
+    const { clock, membership } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
     this.#log.announceBy(appender)
@@ -359,7 +357,6 @@ export class MemberStorage implements HivePart {
     })
     this.#replicas = replicas
     const own = new ReplicaResponder({ ...this.#deps, replicas, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
-    this.#gone = new DataLossLogger({ membership, clock, logger })
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
@@ -376,17 +373,15 @@ export class MemberStorage implements HivePart {
     const recordsSpooled = (): number => this.recordsSpooled
     const responder = new PeerResponder({ ...this.#deps, workers, replicas, own, obey, recordsSpooled, baseOf, sentOf, bring })
     this.#responder = responder
-    this.#brought = new BroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced })
-    const needs = (): [number, number][] =>
-      membership.table.rows.flatMap((_, shard) => {
-        const needed = workers.holds(shard) ? this.#log.needed(shard) : undefined
-        return needed === undefined ? [] : [[shard, needed]]
-      })
-    this.#trimming = new Trimming({ bus, clock, membership, log, needs })
+    this.#tasks = [
+      logDataLoss(this.#deps),
+      distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced }),
+      trimLogs({ ...this.#deps, needed: (shard) => (workers.holds(shard) ? this.#log.needed(shard) : undefined) }),
+      releaseDepartedWriters(this.#deps),
+    ]
     this.#splitter = new ShardSplitter({ ...this.#deps, workers, replicas })
     const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
     if (this.#deps.autoSplit === true) this.#autoSplit = new AutoSplit({ ...this.#deps, activeSeries })
-    this.#departedWriters = new DepartedWriters({ membership, clock, send: (...record) => log.append(...record) })
     this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log }))
     return new HiveHolders({ membership, own, peers, clock })
   }
@@ -507,13 +502,10 @@ export class MemberStorage implements HivePart {
     this.#changes.stop()
     this.#replicas?.stop()
     this.#hints?.stop()
-    this.#gone?.stop()
-    this.#brought?.stop()
     this.#responder?.stop()
-    this.#trimming?.stop()
     this.#splitter?.stop()
     this.#autoSplit?.stop()
-    this.#departedWriters?.stop()
+    for (const stop of this.#tasks) stop()
     this.#acks.stop()
     this.horizon.stop()
     void this.#peers.close()

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { decodeWriteBatch } from '../../../../protocols/bus/write-batch.ts'
-import { DepartedWriters } from '../../../../actors/hive/departed-writers.ts'
+import { releaseDepartedWriters } from '../../../../actors/hive/departed-writers.ts'
 import { publisherEpochs } from '../../../../actors/storage-shard/shared/publishers.ts'
 
 it('ends the lives of nodes that have left and are unresponsive for hours', async () => {
@@ -10,21 +10,22 @@ it('ends the lives of nodes that have left and are unresponsive for hours', asyn
   const clock = simulatedClock(startMs)
   const alive = new Set([1, 3])
   const nodes = [{ number: 1, state: 'member' }, { number: 2, state: 'left' }, { number: 3, state: 'left' }, { number: 4, state: 'member' }] // prettier-ignore
-  const membership = { number: 1, table: { nodes, rows: [{}, {}] }, isAlive: (node) => alive.has(node) }
+  const sinceHeartbeatMs = (node) => (alive.has(node) ? 0 : clock.nowMs() - startMs)
+  const membership = { number: 1, table: { nodes, rows: [{}, {}] }, isAlive: (node) => alive.has(node), sinceHeartbeatMs }
   const sent = []
   let answer = 'unavailable'
-  const send = async (shard, record, id) => {
+  const append = async (shard, record, id) => {
     sent.push({ shard, samples: decodeWriteBatch(record).length, ...id })
     return { kind: answer }
   }
-  const departedWriters = new DepartedWriters({ membership, send, clock })
-  await clock.advance(6 * 3_600_000)
+  const stop = releaseDepartedWriters({ membership, log: { append }, clock })
+  await clock.advance(6 * 3_600_000 - 1)
   expect(sent).toEqual([])
-  await clock.advance(60_000)
-  expect(sent.length).toBe(1)
+  await clock.advance(1)
+  expect(sent.splice(0)).toHaveLength(2)
   answer = 'ok'
-  await clock.advance(600_000)
-  const publisher = 2 * publisherEpochs + startMs / 1000 + 60
-  expect(sent.slice(1)).toEqual([0, 1].map((shard) => ({ shard, samples: 0, publisher, sequence: 1 })))
-  departedWriters.stop()
+  await clock.advance(3_600_000)
+  const publisher = 2 * publisherEpochs + startMs / 1000 + 3 * 3_600 + 600
+  expect(sent).toEqual([0, 1].map((shard) => ({ shard, samples: 0, publisher, sequence: 1 })))
+  stop()
 })
