@@ -2,7 +2,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
+import { eventually, expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -103,15 +103,15 @@ describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${
     await tile('Waiting').getByText('3 MB').waitFor()
     await button('Undo').click()
     await tile('Waiting').getByText('1.5 MB').waitFor()
-    await expect.poll(() => page.locator('.sheet .cm-content').textContent()).toBe('queue_bytes')
+    await eventually(() => page.locator('.sheet .cm-content').textContent()).toBe('queue_bytes')
     await button('Edit Stock').click()
-    await expect.poll(() => field('Title').inputValue()).toBe('Stock')
+    await eventually(() => field('Title').inputValue()).toBe('Stock')
     await field('Legend').fill('in {{job}}')
     await button('Add a threshold').click()
     await field('From (1)').fill('5,5')
     await tile('Stock').getByText('in shop').waitFor()
     await button('JSON').click()
-    await expect.poll(() => page.locator('.sheet textarea').inputValue()).toContain('"value": 5.5')
+    await eventually(() => page.locator('.sheet textarea').inputValue()).toContain('"value": 5.5')
     await page.locator('.sheet textarea').fill((await page.locator('.sheet textarea').inputValue()).replace('"Stock"', '"Items"'))
     await tile('Items').waitFor()
     await page.reload()
@@ -132,16 +132,16 @@ describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${
       await Promise.all([page.waitForResponse(/draft/), page.mouse.up()])
     }
     await drag('Resize Waiting', -345, -152)
-    await expect.poll(async () => (await tile('Waiting').boundingBox()).height).toBe(144)
+    await eventually(async () => (await tile('Waiting').boundingBox()).height).toBe(144)
     await button('Move Orders').press('ArrowUp')
-    await expect.poll(() => page.locator('.tile h3').allTextContents()).toEqual(['Orders', 'Waiting', 'Items'])
+    await eventually(() => page.locator('.tile h3').allTextContents()).toEqual(['Orders', 'Waiting', 'Items'])
     expect(await page.evaluate('document.activeElement.ariaLabel')).toBe('Move Orders')
     await drag('Move Waiting', 345, 0)
     await button('Edit Items').click()
     await button('Duplicate').click()
-    await expect.poll(() => tile('Items').count()).toBe(2)
+    await eventually(() => tile('Items').count()).toBe(2)
     await button('Delete the panel').click()
-    await expect.poll(() => tile('Items').count()).toBe(1)
+    await eventually(() => tile('Items').count()).toBe(1)
     await button('Settings').click()
     await page.getByLabel('With the values of the label').fill('instance')
     await button('Add the variable').click()
@@ -218,7 +218,7 @@ describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${
     await button('Save').click()
     await page.getByRole('heading', { name: 'Promhive (copy)' }).waitFor()
     await button('Add a panel').click()
-    await expect.poll(() => field('Title').inputValue()).toBe('New panel')
+    await eventually(() => field('Title').inputValue()).toBe('New panel')
   })
 
   it("keeps it through the loss of a node's disk and of NATS' storage, and a restart of all", async () => {

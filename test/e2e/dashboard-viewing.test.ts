@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
+import { eventually, expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
 import { detailedDashboard } from '../support/dashboards/samples.ts'
@@ -62,11 +62,11 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await open()
     expect(await tile('Orders of pod-0').getByRole('link').getAttribute('href')).toBe('dashboard?uid=shop&var-service=orders')
     // The dark end of the scheme Oranges
-    await expect.poll(() => tile('Sizes').locator('.heat-legend i').getAttribute('style')).toContain('rgb(127, 39, 4)')
+    await eventually(() => tile('Sizes').locator('.heat-legend i').getAttribute('style')).toContain('rgb(127, 39, 4)')
     // The panel's unit is not for its times
     expect(await tile('Services').locator('td').first().textContent()).toMatch(/^\d{4}-/)
     await tile('Services').getByLabel('Filter service').fill('car')
-    await expect.poll(() => tile('Services').locator('tbody tr').count()).toBe(1)
+    await eventually(() => tile('Services').locator('tbody tr').count()).toBe(1)
     await tile('Services').getByRole('button', { name: 'cart' }).click()
     expect(await page.getByRole('link', { name: 'Search', exact: true }).getAttribute('href')).toBe('https://example.org/?q=cart')
     await page.keyboard.press('Escape')
@@ -88,6 +88,14 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await page.getByRole('button', { name: 'Menu of Load' }).click()
     const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download CSV' }).click()])
     expect(readFileSync(await file.path(), 'utf8')).toMatch(/^"Time","cart","checkout","search"\r\n"\d{4}-.*Z","[-\d.]+",/)
+  })
+
+  it('drafts an alert from a panel', async () => {
+    await open('d/details?viewPanel=16')
+    await page.getByRole('button', { name: 'Menu of Stock' }).click()
+    await page.getByRole('link', { name: 'Draft an alert' }).click()
+    await page.waitForURL(/\/draft\?/)
+    await page.getByText('stock{job="shop"}').first().waitFor()
   })
 
   it.each([320, 1280, 2560])('cuts off nothing at %i px', async (width) => {
@@ -137,7 +145,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await expect.poll(orangeRows, { timeout: 40_000, interval: 1_000 }).toBe(4)
     await screenshot(page, 'strip')
     await page.getByLabel('Alerts and restarts').uncheck()
-    await expect.poll(orangeRows).toBe(0)
+    await eventually(orangeRows).toBe(0)
   })
 
   it('has numbers in its own dashboards, and no series of alerts in those of jobs', async () => {

@@ -13,6 +13,9 @@ export async function startBrowser() {
   return chromium.launch({ executablePath, args: ['--no-sandbox'] })
 }
 
+/** Like `expect.poll`, with enough time for a busy machine. */
+export const eventually = (read) => expect.poll(read, { timeout: 20_000 })
+
 /** Runs axe in both themes. */
 export async function expectAccessible(page) {
   await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))

@@ -23,6 +23,9 @@ export type MenuProps = Readonly<{
   isAlone: boolean
 }>
 
+/** Further queries are reached through the query page. */
+const draftsMax = 4
+
 export function MenuItems({
   title,
   answer,
@@ -41,6 +44,11 @@ export function MenuItems({
       {exprs.length > 0 && (
         <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
       )}
+      {exprs.slice(0, draftsMax).map((expr) => (
+        <a key={expr} href={`draft?${new URLSearchParams({ expr }).toString()}`} title={expr.slice(0, 500)}>
+          Draft an alert{exprs.length > 1 && ` from ${answer!.asks.find((one) => one.expr.trim() === expr)!.query.ref}`}
+        </a>
+      ))}
       {view !== null && <Button onClick={() => (close(), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>}
       <CopyLink link={link} />
       {items.length > 0 && <Button onClick={() => download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`)}>Download CSV</Button>}
