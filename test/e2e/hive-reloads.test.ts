@@ -80,8 +80,8 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://${pager.address}/'}]}]
   const isShared = (found) =>
     found.targets.every((count) => Math.abs(count - targets / 3) <= 2) && found.groups.flat().length === groups.length
   await until('the work is shared', async () => isShared(await shares()) && pages.length >= groups.length, 120_000, 500)
-  // Handovers are over
-  await sleep(8_000)
+  // The planner may move a group once more after ten seconds, and that handover must be over too
+  await sleep(20_000)
   const reload = async (n, version) => {
     homes[n + 1].write('rules.yml', rulesOf(version))
     homes[n + 1].write('prometheus.yml', configOf(`# a comment\n- {job_name: added, static_configs: [{targets: ['${exporter.address}']}]}`))
