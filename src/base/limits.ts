@@ -55,12 +55,13 @@ export const backtestLimits = {
   /** Number of series that a rule returns in one evaluation. */
   seriesMax: 1_000,
   /** Number of times that alerts become active; then the characters of all their labels and annotations. */
-  periodsMax: 50_000,
+  periodsMax: 20_000,
   textMax: 16 << 20,
   /** Number of failed evaluations of a rule. */
   failuresMax: 1_000,
-  /** Samples of the alerts of other rules that are replayed. */
+  /** Samples of the alerts of other rules that are read; then how often these alerts are sent in the replay. */
   otherSamplesMax: 2_000_000,
+  otherPostingsMax: 200_000,
   /** Number of backtests that a server runs at the same time. */
   concurrencyMax: 2,
 } as const

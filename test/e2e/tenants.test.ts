@@ -176,6 +176,11 @@ describe.each(shapes)('%s', (_, count) => {
     const own = await backtest('shop', rule)
     expect([counts(own), own.notifications.receivers.length, own.warnings]).toEqual([['shop 1'], 1, []])
     expect((await get(`${node.server}/alertmanager/api/promhive/routes`, 'shop')).status).toBe(403)
+    const sized = async (bytes) => {
+      const body = new URLSearchParams({ rules: '#'.repeat(bytes), start: 0 })
+      return (await send(`${node.server}/api/promhive/backtest`, 'shop', body)).status
+    }
+    expect([await sized(256 << 10), await sized((256 << 10) + 1)]).toEqual([400, 413])
     const foreign = await backtest('shop', { ...rule, labels: { tenant_id: 'bank' } })
     expect([foreign.notifications.receivers, foreign.warnings]).toEqual([
       [],

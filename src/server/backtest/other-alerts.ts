@@ -45,7 +45,7 @@ export async function otherAlerts(query: OtherAlertsQuery, source: Source, allow
   const postings: Posting[] = []
   for (const alert of relevant) {
     for (const posting of postingsOf(alert.sent, await sampleTimes(alert, query, source, allowance), query)) postings.push(posting)
-    if (postings.length > backtestLimits.otherSamplesMax / 4) return null
+    if (postings.length > backtestLimits.otherPostingsMax) return null
   }
   return postings
 }

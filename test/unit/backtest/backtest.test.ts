@@ -11,9 +11,10 @@ import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import { Allowance } from '../../../src/server/backtest/allowance.ts'
 import { backtest, schedule } from '../../../src/server/backtest/backtest.ts'
+import { ServerBacktests } from '../../../src/server/backtest/server-backtests.ts'
 import { unitTest } from '../../../src/server/backtest/unit-test.ts'
 import { compared, draftParameters, prometheusRule, readDraft, ruleFile } from '../../../src/ui/pages/parts/draft-rule.ts'
-import { groupsOf, memoryServer } from '../../support/alertmanager/backtest.ts'
+import { groupsOf, memoryServer, routesOf } from '../../support/alertmanager/backtest.ts'
 import { missingPrograms, temporaryDirectory } from '../../support/processes.ts'
 
 const startMs = Date.UTC(2026, 2, 2, 9)
@@ -95,9 +96,39 @@ describe('a backtest', () => {
 
     const limits = allowance()
     for (let i = 0; i < backtestLimits.periodsMax; i++) limits.keepPeriod()
-    expect(() => limits.keepPeriod()).toThrow('more than 50000 times')
+    expect(() => limits.keepPeriod()).toThrow('more than 20000 times')
     limits.keepText(['x'.repeat(backtestLimits.textMax)])
     expect(() => limits.keepText(['x'])).toThrow('more than 16 MiB')
+  })
+
+  it.each([
+    [backtestLimits.otherSamplesMax, []],
+    [backtestLimits.otherSamplesMax + 1, [expect.stringContaining('other rules are left out')]],
+  ])('warns if the other alerts in its groups have too many samples: %i', async (count, warnings) => {
+    const server = hosts()
+    const counted = [{ labels: ['alertname', 'Other', 'alertstate', 'firing'], timesMs: [0], values: [count] }]
+    const source = async (expr, ...rest) => (expr.startsWith('count_over_time(ALERTS') ? counted : server.source(expr, ...rest))
+    const routing = { config: routesOf('{route: {receiver: a}, receivers: [{name: a}]}'), origin: '' }
+    expect((await run({ ...server, source }, fileOf({ alert: 'A', expr: 'temperature > 0' }), { routing })).warnings).toEqual(warnings)
+  })
+
+  it('runs at most twice at a time in a server', async () => {
+    const { config, features } = hosts()
+    const blocked = Promise.withResolvers()
+    const backtests = new ServerBacktests({
+      settings: { flags: { 'query.timeout': 60_000, 'cluster.nats': '' }, promql: features, externalUrl: '' },
+      clock: { monotonicMs: () => 0 },
+      loaded: () => ({ config, groups: [] }),
+      queries: () => ({ range: () => blocked.promise }),
+      ownAlertmanagerConfig: () => null,
+      alertmanagerConnections: () => [],
+    })
+    const start = () =>
+      backtests.run({ rules: fileOf({ alert: 'A', expr: 'up' }) }, { startMs, endMs: startMs + 60_000 }, new Cancel()).catch(String)
+    const running = [start(), start()]
+    expect(await start()).toContain('while 2 other backtests are running')
+    blocked.reject(new Error('no storage'))
+    expect([...(await Promise.all(running)), await start()]).toEqual(Array(3).fill('Error: no storage'))
   })
 
   it('ends when its time is up, or when the client has gone', async () => {
