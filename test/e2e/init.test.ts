@@ -12,7 +12,7 @@ import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, installed, missingPrograms, temporaryDirectory } from '../support/processes.ts'
-import { node, program } from '../support/server.ts'
+import { node, program, root } from '../support/server.ts'
 
 function init(directory, flags, input = '') {
   const addresses = ['--web.listen-address=:19090', '--alertmanager.web.listen-address=127.0.0.1:19093']
@@ -108,6 +108,7 @@ it.skipIf(missing)(`completes commands, flags and values in Bash ${missing}`, ()
     ['serve --log.level = w', 'warn'],
     ['serve --log.format =', 'logfmt json'],
     ['serve --config.file = s', ''],
+    ['serve --config.file=package.j', '--config.file=package.json'], // as Zsh passes it
     ['alertmanager --cluster.lab', '--cluster.label'],
     ['pushgateway --persistence.f', '--persistence.file'],
     ['amtool silence ex', 'expire'],
@@ -120,5 +121,7 @@ it.skipIf(missing)(`completes commands, flags and values in Bash ${missing}`, ()
     ([line]) => `COMP_WORDS=(promhive ${line}); COMP_CWORD=${line.split(' ').length}; _promhive; echo "\${COMPREPLY[*]}"`,
   )
   const input = [execFileSync(node, [program, 'completion', 'bash']), ...calls].join('\n')
-  expect(execFileSync('bash', { input, encoding: 'utf8' }).split('\n').slice(0, -1)).toEqual(cases.map(([, completed]) => completed))
+  expect(execFileSync('bash', { input, cwd: root, encoding: 'utf8' }).split('\n').slice(0, -1)).toEqual(
+    cases.map(([, completed]) => completed),
+  )
 })

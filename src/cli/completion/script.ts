@@ -64,6 +64,10 @@ ${valueCases.join('\n')}
     esac
   fi
   COMPREPLY=($(compgen -P "$prefix" -W "$choices" -- "$current"))
+  # Zsh would look for files whose names begin with the flag
+  if [ -z "$choices" ] && [ -n "$prefix" ]; then
+    for word in "$current"*; do [ -e "$word" ] && COMPREPLY+=("$prefix$word"); done
+  fi
 }
 complete -o default -F ${name.function} ${name.command}
 ` // prettier-ignore
