@@ -155,9 +155,12 @@ export class ShardReplicas {
       const held = this.#held(shard)
       if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
       if (this.isMoving(shard)) return
-      const mayCopy = this.#replicas.filter(({ life }) => life.hasTag('moving')).length < transfersAtOnceMax
       const { life } = this.#of(shard)
-      if (life.send({ type: 'reconcile', role: this.#roleIn(row, held), held, mayCopy })) this.#enter(shard, life.state as Work)
+      const role = this.#roleIn(row, held)
+      // In a large hive, this is true of most shards.
+      if (role === 'none' && held === 'nothing') return
+      const mayCopy = this.#replicas.filter((other) => other.life.hasTag('moving')).length < transfersAtOnceMax
+      if (life.send({ type: 'reconcile', role, held, mayCopy })) this.#enter(shard, life.state as Work)
     })
   }
 
