@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
+import { BodyBuffer } from '../../../src/ports/body-buffer.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 
 it.each([
@@ -21,12 +22,13 @@ it.each([
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo
   const client = nodeHttp({ environment: {}, userAgent: 'promhive-test' }).client(defaultHttpClientOptions)
-  const get = async (path: string): Promise<string> => {
+  const get = async (path: string, more = {}): Promise<string> => {
     const answer = await client.request({
       method: 'GET',
       url: `http://127.0.0.1:${port}${path}`,
       timeoutMs: 10_000,
       bodyBytesMax: 1 << 20,
+      ...more,
     })
     return Buffer.from(answer.body).toString()
   }
@@ -34,6 +36,14 @@ it.each([
     expect(await get('/good')).toBe('good '.repeat(1000))
     await expect(get('/broken')).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining(`${encoding}: `) as string })
     await expect(get('/bomb')).rejects.toMatchObject({ code: 'TOO_LARGE' })
+    // Decompression ends when the buffer accepts no more, and when the request is over
+    const [into, cancel] = [new BodyBuffer(), new AbortController()]
+    into.accepts = (bytes) => bytes < 2 << 20
+    await expect(get('/bomb', { bodyBytesMax: 0, into })).rejects.toMatchObject({ code: 'TOO_LARGE' })
+    expect(into.length).toBeLessThan(3 << 20)
+    into.accepts = (bytes) => (bytes >= 2 << 20 && cancel.abort(), true)
+    await expect(get('/bomb', { bodyBytesMax: 0, into, signal: cancel.signal })).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
+    expect(into.length).toBeLessThan(3 << 20)
   } finally {
     await client.close()
     server.close()

@@ -7,6 +7,7 @@ import { createGunzip, gunzip, type Gunzip } from 'node:zlib'
 import { constants } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
+import type { Deadline } from './exchange.ts'
 import { tooLarge } from './errors.ts'
 import { nextTurn } from '../turn.ts'
 
@@ -17,11 +18,13 @@ const inflatersMax = 4
 
 /**
  * @param into memory for the result; undefined: new memory.
+ * @param deadline its error is thrown once it is over.
  * @throws PromhiveError TOO_LARGE if the result is larger than `bytesMax`, UNAVAILABLE if the data is not gzip.
  */
 export async function decompress(
   body: Uint8Array<ArrayBuffer>,
   bytesMax: number,
+  deadline: Pick<Deadline, 'over'>,
   into: BodyBuffer = new BodyBuffer(),
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
@@ -35,9 +38,9 @@ export async function decompress(
   inflater.open(body)
   for (let done = false; !done;) {
     done = inflater.step(into, bytesMax)
-    if (into.length > bytesMax || !into.accepts(into.length)) {
+    if (into.length > bytesMax || !into.accepts(into.length) || deadline.over !== null) {
       inflater.drop()
-      throw tooLarge(bytesMax)
+      throw deadline.over ?? tooLarge(bytesMax)
     }
     if (!done) await nextTurn()
   }

@@ -116,7 +116,7 @@ class NodeHttpClient implements HttpClient {
                   : this.#hop(request, hop, undefined, deadline),
               prepared?.hop.url,
             )
-      return await this.#finish(request, response)
+      return await this.#finish(request, response, deadline)
     } finally {
       deadline.done()
     }
@@ -219,13 +219,13 @@ class NodeHttpClient implements HttpClient {
     )
   }
 
-  async #finish(request: HttpRequest, response: RawResponse): Promise<HttpResponse> {
+  async #finish(request: HttpRequest, response: RawResponse, deadline: Deadline): Promise<HttpResponse> {
     const { status, headers, packed } = response
     const wireBytes = response.body.length
     if (packed === undefined) return { status, headers, body: response.body, wireBytes }
     const unpack = isZstd(headers['content-encoding']) ? decompressZstd : decompress
     try {
-      return { status, headers, body: await unpack(response.body, bodyBytesMax(request), request.into), wireBytes }
+      return { status, headers, body: await unpack(response.body, bodyBytesMax(request), deadline, request.into), wireBytes }
     } catch (thrown) {
       throw thrown instanceof PromhiveError ? withStatus(thrown, status) : thrown
     } finally {

@@ -1,11 +1,13 @@
 // Decompresses zstd. Only scrapes request it, with --enable-feature=zstd-scrape.
-import { constants, zstdDecompress } from 'node:zlib'
+import { constants, createZstdDecompress } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
+import type { Deadline } from './exchange.ts'
 import { tooLarge } from './errors.ts'
 
 /** Limit of the window that a sender may require: 8 MiB, as in Prometheus. */
 const windowLogMax = 23
+const pieceBytes = 64 << 10
 
 /** Whether a Content-Encoding is supported. */
 export function isPacked(encoding: string | undefined): boolean {
@@ -20,19 +22,22 @@ export function isZstd(encoding: string | undefined): boolean {
 export async function decompressZstd(
   body: Uint8Array<ArrayBuffer>,
   bytesMax: number,
+  deadline: Pick<Deadline, 'over'>,
   into: BodyBuffer = new BodyBuffer(),
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
   if (body.length === 0) return into.view()
-  const options = { maxOutputLength: bytesMax, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } }
+  const pieces = createZstdDecompress({ chunkSize: pieceBytes, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } }).end(body)
   try {
-    const out = await new Promise<Buffer>((resolve, reject) =>
-      zstdDecompress(body, options, (error, result) => (error === null ? resolve(result) : reject(error))),
-    )
-    into.append(out, 0, out.length)
+    for await (const piece of pieces as AsyncIterable<Buffer>) {
+      if (deadline.over !== null) throw deadline.over
+      if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)
+      into.append(piece, 0, piece.length)
+      if (!into.accepts(into.length)) throw tooLarge(bytesMax)
+    }
     return into.view()
   } catch (thrown) {
-    if ((thrown as { code?: unknown }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(bytesMax)
+    if (thrown instanceof PromhiveError) throw thrown
     throw new PromhiveError('UNAVAILABLE', `zstd: ${messageOf(thrown)}`, {}, thrown)
   }
 }
