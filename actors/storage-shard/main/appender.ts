@@ -321,7 +321,7 @@ export class LogAppender implements Appender {
     endPart(outbox)
     const floats = outbox.builder.length
     const released = outbox.released.splice(0, outbox.builder.releaseCount)
-    if (outbox.open !== null) this.#remember(outbox, outbox.open, released)
+    outbox.open?.note({ sequence: outbox.sequence + 1, announced: outbox.builder.announced(), released })
     const nowMs = this.#options.clock.nowMs()
     const bytes = outbox.builder.encode(nowMs, Math.max(this.outOfOrderWindowMs, outbox.lateMs), this.limitsOf(outbox.shard))
     // after a restart, or after the clock was set back, the shard may hold samples from the future
@@ -355,11 +355,6 @@ export class LogAppender implements Appender {
 
   limitsOf(shard: number): LimitsOf {
     return (announcements) => this.limits.forRecord(shard, announcements)
-  }
-
-  #remember({ shard, sequence, builder, queue, sending }: ShardOutbox, open: OpenSeries, released: readonly number[]): void {
-    if (open.needsTidying && !sending && queue.length === 0) open.tidy(this.#options.resendsFrom!(shard))
-    open.note({ sequence: sequence + 1, announced: builder.announced(), released })
   }
 
   get publisher(): number {
@@ -418,7 +413,9 @@ export class LogAppender implements Appender {
     const isRefused = (ref: number): boolean => this.isRefused(this.limits.handleOf(outbox.shard, ref))
     for (;;) {
       if (outbox.queue.length === 0) {
-        const { isDue, builder } = outbox
+        const { isDue, builder, open, shard } = outbox
+        // only now does the log know of every record that it may have to send again
+        if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
         // a record with samples does not release refs, so pending releases follow at once in a record of their own
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.#seal(outbox)

@@ -17,6 +17,7 @@ export class OpenSeries {
   #bytes = 0
   /** Size after the last `tidy`. */
   #tidyBytes = 0
+  #hasReleased = false
   /** Set after a split, when the entries also have series of other shards. */
   #own: Readonly<{ shard: number; modulus: number }> | null = null
 
@@ -38,11 +39,12 @@ export class OpenSeries {
     if (entry.announced.length === 0 && entry.released.length === 0) return
     this.#entries.push(entry)
     this.#bytes += bytesOf(entry)
+    this.#hasReleased ||= entry.released.length > 0
   }
 
   /** Whether the entries have grown enough since the last `tidy` that many may be for released series. */
   get needsTidying(): boolean {
-    return this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
+    return this.#hasReleased && this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
   }
 
   /** Drops the series that were released before the record `before`. Earlier records cannot be sent again afterwards. */
@@ -54,6 +56,7 @@ export class OpenSeries {
     for (const [ref, { labels, createdUs }] of this.#openBefore(before)) builder.announce(ref, labels, createdUs)
     this.#entries = [{ sequence, announced: builder.announced(), released: [] }, ...later]
     this.#bytes = this.#tidyBytes = this.#entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
+    this.#hasReleased = later.some(({ released }) => released.length > 0)
   }
 
   /** Builds records of about `bytesMax` at most that announce all series that were open before the record `sequence`. */
