@@ -47,6 +47,7 @@ export class HintedRecords {
       this.#shards.set(shard, (hinted = new Shard(shard, head, new ExemplarRing(0), silentLogger)))
     }
     hinted.modulus = main?.modulus ?? 1
+    hinted.limiter.main = main?.limiter ?? null
     if (main !== undefined) this.#announce(main, hinted, publisher, bytes)
     hinted.apply(hinted.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
   }

@@ -52,26 +52,26 @@ export class MemoryAccount {
 
   /** Whether new series may soon need the memory of a window that is not cut yet. */
   get awaitsCut(): boolean {
-    return this.#leavingBytes > 0 && this.#freeBytes < this.bytesMax / 2
+    return this.freeBytes < this.bytesMax / 2
   }
 
-  get #freeBytes(): number {
+  get freeBytes(): number {
     return this.bytesMax - this.#bytes - this.#leavingBytes
   }
 
   /** Whether the reserve is reached, so that `admits` must be asked. */
   reachesReserve(): boolean {
     const reserveBytes = this.bytesMax * (1 - reserveFrom)
-    if (!(this.#freeBytes < reserveBytes)) return false
+    if (!(this.freeBytes < reserveBytes)) return false
     if (this.#unsureBytes > this.bytesMax * unsureMax) this.#recount()
-    return this.#freeBytes < reserveBytes
+    return this.freeBytes < reserveBytes
   }
 
   /** Decides whether a job may take more of the reserve. */
   admits(job: string | null, bytes: number): boolean {
     const before = this.#growth.get(job) ?? { bytes: 0, wasRefused: false }
     // Growth is the sum of highest possible costs, about twice the real ones, so a job gets about half of what was left
-    const isAdmitted = before.bytes + bytes <= 2 * this.#freeBytes
+    const isAdmitted = before.bytes + bytes <= 2 * this.freeBytes
     if (isAdmitted) this.#growth.set(job, { ...before, bytes: before.bytes + bytes })
     else if (!before.wasRefused && before.bytes > 0) this.#growth.set(job, { ...before, wasRefused: true })
     return isAdmitted
@@ -96,9 +96,13 @@ export class MemoryAccount {
     }
   }
 
-  /** Runs `advance`, after which the series of the oldest window no longer count. Their memory stays taken until the next `age`. */
-  passWindow(advance: () => void): void {
-    const before = this.#usage.keptBytes()
+  /**
+   * Runs `advance`, after which the series of the oldest window no longer count. Their memory stays taken until the next `age`.
+   * @param isAfterOutage whether the shard has had no samples since that window. Its series are then about to return, and must not count
+   * twice.
+   */
+  passWindow(advance: () => void, isAfterOutage: boolean): void {
+    const before = isAfterOutage ? 0 : this.#usage.keptBytes()
     advance()
     this.#recount()
     this.#leavingBytes = Math.max(0, before - this.#bytes)

@@ -40,6 +40,8 @@ export class SeriesLimiter {
   #memory: MemoryAccount | null = null
   #limits: ShardLimits | null = null
   #rules: readonly Rule[] = []
+  /** The time of the shard's newest sample after the previous record. */
+  #maxTimeMs = -Infinity
   /** By publisher, then by ref: the number of the cause for which the series was refused, or 0. */
   readonly #refused = new Map<number, Uint32Array>()
   readonly #causes = new CauseTable<Refusing>()
@@ -47,6 +49,9 @@ export class SeriesLimiter {
   readonly #pairs: number[] = []
   /** About how many series have lost their last ref or sample, and are in the head for nothing. It differs between replicas. */
   unused = 0
+  /** For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the shard's memory. */
+  main: SeriesLimiter | null = null
+  #besideMainBytes = 0
 
   constructor(head: Head, shard: number) {
     this.#head = head
@@ -72,6 +77,7 @@ export class SeriesLimiter {
   }
 
   #judge({ seriesMax, shards }: ShardLimits, bytes: Uint8Array, from: number, to: number): number {
+    if (this.#exceedsMain(bytes, from, to)) return this.#refuse(byMemory, '', 0, bytes.subarray(from, to))
     const isInReserve = this.#memory?.reachesReserve() ?? false
     if (!isInReserve && seriesMax === 0 && this.#rules.length === 0) return 0
     const { usage } = this
@@ -91,6 +97,14 @@ export class SeriesLimiter {
     const job = this.#job(bytes, from, to)
     if (this.#memory!.admits(job, SeriesUsage.bytesAtMost(this.#pairs.length, to - from))) return 0
     return this.#refuse(byMemory, job ?? '', 0, bytes.subarray(from, to))
+  }
+
+  /** Series that the main head lacks may take only the memory that it leaves. */
+  #exceedsMain(bytes: Uint8Array, from: number, to: number): boolean {
+    const { main } = this
+    if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#pairs) >= 0) return false
+    this.#besideMainBytes += SeriesUsage.bytesAtMost(main.#pairs.length, to - from)
+    return this.#besideMainBytes > main.#memory.freeBytes
   }
 
   #pairNamed(name: string): number {
@@ -173,8 +187,11 @@ export class SeriesLimiter {
   /** Must be called after each record, with the time of the shard's newest sample. */
   advance(maxTimeMs: number): void {
     const { usage } = this
-    if (this.#memory !== null && usage.keptFrom(maxTimeMs) > usage.keptFromMs) this.#memory.passWindow(() => usage.advance(maxTimeMs))
+    const keptFromMs = usage.keptFrom(maxTimeMs)
+    if (this.#memory !== null && keptFromMs > usage.keptFromMs)
+      this.#memory.passWindow(() => usage.advance(maxTimeMs), this.#maxTimeMs < keptFromMs)
     else if (usage.advance(maxTimeMs)) this.#memory?.age()
+    this.#maxTimeMs = maxTimeMs
   }
 
   /** Must be called when samples were deleted or moved, so that any series may have ceased to count. */
@@ -216,7 +233,7 @@ export class SeriesLimiter {
   }
 
   restore(state: LimiterState | undefined, maxTimeMs: number): void {
-    this.usage.advance(maxTimeMs)
+    this.usage.advance((this.#maxTimeMs = maxTimeMs))
     if (state === undefined) return
     this.usage.staleCutMs = state.staleCutMs
     this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)

@@ -12,6 +12,7 @@ import { Head } from '../../../src/tsdb/head/head.ts'
 import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
 import { overLimit, readRefusals } from '../../../actors/storage-shard/shared/refusals.ts'
 import { FileBuffer, loadSnapshot, writeSnapshot } from '../../../actors/storage-shard/shared/shard-files.ts'
+import { HintedRecords } from '../../../actors/storage-shard/worker/hinted-records.ts'
 import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 
@@ -140,6 +141,44 @@ it.each([
   expect(write(100, labelsOf)).toBe(100)
   expect(write(1000, healthy)).toBeGreaterThan(0)
   expect(replica.shard.limiter.usage.keptBytes()).toBeLessThan(1e6)
+})
+
+it.each([10, 70, 130, 600])('all series of a nearly full head return after an outage of %d minutes', (minutes) => {
+  const replica = new Replica()
+  const write = (publisher, timeMs) =>
+    [0, 600, 1200].flatMap((from) => {
+      const builder = new WriteBatchBuilder()
+      for (let ref = from; ref < from + 600; ref++) {
+        builder.announce(ref, labelBytes(['__name__', 'm', 'id', `${ref}`, 'job', 'a']))
+        builder.add(ref, timeMs, 1)
+      }
+      return replica.apply(builder.encode(timeMs, 0, limitsOf({ headBytesMax: 0.9e6 })), publisher)
+    })
+  const lastMs = 11 * chunkRangeMs - minute
+  expect(write(1, lastMs)).toEqual([])
+  expect(replica.shard.limiter.usage.keptBytes()).toBeGreaterThan(0.7e6)
+  replica.restart()
+  expect(write(2, lastMs + minutes * minute)).toHaveLength(0)
+})
+
+it('hinted records add only the new series for which the main head leaves room, and all known ones', () => {
+  const replica = new Replica()
+  const recordOf = (from, count) => {
+    const builder = new WriteBatchBuilder()
+    for (let ref = from; ref < from + count; ref++) {
+      builder.announce(ref, labelBytes(['__name__', 'm', 'id', `${ref}`, 'job', 'a']))
+      builder.add(ref, 1000, 1)
+    }
+    return builder.encode(1000, 0, limitsOf({ headBytesMax: 1e6 }))
+  }
+  const stored = 3000 - replica.apply(recordOf(0, 3000)).length
+  const hinted = new HintedRecords(replica.disk, replica.shard.head.options)
+  hinted.apply(0, replica.shard, { publisher: 2, sequence: 1, bytes: recordOf(5000, 3000) })
+  const [head] = hinted.heads()
+  const added = head.live
+  expect(added).toSatisfy((count) => count > 0 && count < stored / 10)
+  hinted.apply(0, replica.shard, { publisher: 2, sequence: 2, bytes: recordOf(0, 1000) })
+  expect(head.live).toBe(added + 1000)
 })
 
 it('the shares of the shards allow for uneven hashing', () => {
