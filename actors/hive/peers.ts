@@ -18,11 +18,11 @@ import { priorities } from '../../src/base/query-memory/pool.ts'
 import { reservationOf } from '../../src/base/query-memory/reservation.ts'
 import { ReservedBody } from '../../src/ports/reserved-body.ts'
 import type { NodeId } from '../../src/model/ids.ts'
+import type { LeavesRequest } from '../query/query-protocol.ts'
+import { operations } from '../storage-shard/shared/operations.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
-/** Memory for each byte of a response: the body, the smaller buffers that it has outgrown, and the decoded columns. */
-const responseExpansion = 3
 /** The interval and timeout of pings while a request is pending. */
 const patienceMs = 2_000
 
@@ -66,7 +66,7 @@ export class Peers {
     })
     const unwait = this.#whileReached(peer, cancel)
     const reservation = reservationOf(signal)
-    const into = reservation === null ? undefined : new ReservedBody(reservation, responseExpansion)
+    const into = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
     const rank = reservation?.rank
     const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
     const sent = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
@@ -139,4 +139,15 @@ export class Peers {
   async close(): Promise<void> {
     await Promise.all(Array.from(this.#clients.values(), (client) => client.close()))
   }
+}
+
+/**
+ * Memory for each byte of a response: the body, the smaller buffers that it has outgrown, and what is decoded from it. That is much more
+ * for an object per series than for columns.
+ */
+function expansionOf(request: PeerRequest): number {
+  if (request.kind !== 'ask') return 3
+  const { latest, samples, chunks, runLeaves } = operations
+  const isRaw = request.operation === runLeaves.name && (request.question as LeavesRequest).leaves.some(({ work }) => work.kind === 'raw')
+  return isRaw || [latest, samples, chunks].some(({ name }) => name === request.operation) ? 8 : 3
 }

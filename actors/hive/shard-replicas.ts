@@ -19,6 +19,7 @@ import type { HiveLog } from './hive-log.ts'
 import { sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
+import { ReplicaRoom } from './replica-room.ts'
 import { busyPollMs, requestDeadlineMs, slowRetryMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
@@ -54,11 +55,13 @@ export class ShardReplicas {
   readonly #deps: ShardReplicasDependencies
   readonly #replicas: Replica[] = []
   readonly #unwatch: () => void
+  readonly #room: ReplicaRoom
   #stopped = false
 
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
     this.#unwatch = deps.membership.onChange(this.#poll)
+    this.#room = new ReplicaRoom(deps, this.#poll)
     this.#poll()
   }
 
@@ -159,7 +162,9 @@ export class ShardReplicas {
       const role = this.#roleIn(row, held)
       // In a large hive, this is true of most shards.
       if (role === 'none' && held === 'nothing') return
-      const mayCopy = this.#replicas.filter((other) => other.life.hasTag('moving')).length < transfersAtOnceMax
+      const moving = this.#replicas.filter((other) => other.life.hasTag('moving')).length
+      const isNew = role === 'learning' && held === 'nothing'
+      const mayCopy = moving < transfersAtOnceMax && (!isNew || this.#room.admits(shard, moving))
       if (life.send({ type: 'reconcile', role, held, mayCopy })) this.#enter(shard, life.state as Work)
     })
   }

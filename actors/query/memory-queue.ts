@@ -33,6 +33,7 @@ type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (res
 
 /** While queries wait, the queue is checked this often, because the limit changes with the heads and clients may become slow. */
 const checkMs = 500
+const measureMs = 100
 /** A repeated attempt gets this multiple of what the last one wanted, because it is known only up to the point of failure. */
 const growth = 1.5
 
@@ -44,12 +45,16 @@ export class MemoryQueue {
   readonly #running = new Set<Reservation>()
   /** In the order in which they get memory. */
   readonly #waiting: Waiter[] = []
+  readonly #freeBytes: (() => number) | undefined
   #isCheckDue = false
+  #isMeasuring = false
   #lastArrivedMs = -Infinity
   #waits = 0
   #refusals = 0
 
-  constructor(thread: ThreadMemory, clock: Clock) {
+  /** @param freeBytes measures how far the process is below its memory limit; negative above it. */
+  constructor(thread: ThreadMemory, clock: Clock, freeBytes?: () => number) {
+    this.#freeBytes = freeBytes
     this.pool = thread.pool
     this.#thread = thread
     this.#clock = clock
@@ -95,7 +100,7 @@ export class MemoryQueue {
   }
 
   status(): QueryMemoryStatus {
-    const { limitBytes, reservedBytes } = this.pool
+    const { clientBytes: limitBytes, reservedBytes } = this.pool
     return { limitBytes, reservedBytes, waiting: this.#waiting.length, waits: this.#waits, refusals: this.#refusals }
   }
 
@@ -107,6 +112,7 @@ export class MemoryQueue {
 
   #open(rank: Rank, bytes: number): Reservation | null {
     const { priority } = rank
+    if (!this.#isMeasuring) this.#measure()
     const slot = this.#freeSlots.at(-1)
     // The limit may have shrunk since the size was chosen
     if (slot === undefined || !this.pool.open(slot, priority, Math.min(bytes, this.pool.limitOf(priority)))) return null
@@ -120,6 +126,27 @@ export class MemoryQueue {
     })
     this.#running.add(reservation)
     return reservation
+  }
+
+  /**
+   * Reservations are estimates, and allocators keep memory that has been freed. So while queries run, the pool also follows the memory that
+   * the process really has left. Above the limit, the largest query of a client starts again.
+   */
+  #measure(): void {
+    if (this.#freeBytes === undefined) return
+    const { pool } = this
+    const freeBytes = this.#freeBytes()
+    pool.setRoom(pool.reservedBytes + freeBytes)
+    if (freeBytes < 0 && pool.reservedBytes > pool.clientBytes) {
+      const clients = Array.from(this.#running).filter(({ rank, hold }) => rank.priority !== priorities.rule && hold === null)
+      const [largest] = clients.sort((a, b) => pool.grantedBytes(b.slot) - pool.grantedBytes(a.slot))
+      if (largest !== undefined && !pool.isSmall(pool.grantedBytes(largest.slot))) largest.restart()
+    }
+    this.#isMeasuring = true
+    this.#clock.after(measureMs, () => {
+      this.#isMeasuring = false
+      if (this.#running.size > 0) this.#measure()
+    })
   }
 
   #wait({ arrivedElsewhereMs, signal, advice }: MemoryDemand, rank: Rank, bytes: number, deadlineMs: number): Promise<Reservation> {
@@ -137,7 +164,7 @@ export class MemoryQueue {
       }
       const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
       const timer = this.#clock.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
-        const sizes = `it needs about ${sizeText(bytes / growth)}, and other queries use ${sizeText(this.pool.reservedBytes)} of ${sizeText(this.pool.limitBytes)}`
+        const sizes = `it needs about ${sizeText(bytes / growth)}, and other queries use ${sizeText(this.pool.reservedBytes)} of ${sizeText(this.pool.clientBytes)}`
         const message = `query timed out waiting for memory: ${sizes}. Try again later, or ${advice}`
         fail(new PromhiveError('QUERY_TIMEOUT', message, { isWaitingForMemory: true }))
       })

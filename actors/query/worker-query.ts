@@ -130,6 +130,8 @@ export function queryRequests({ head, blocks, hinted, pages, queryMemory, querie
           packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
           if (budget.takePause()) yield
         }
+        // Unlike columns, these are copied to the main thread
+        for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
         return { body: packed.map(({ message }) => message), transfer: packed.flatMap(({ transfer }) => transfer) }
       } finally {
         view.close()

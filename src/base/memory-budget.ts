@@ -37,6 +37,11 @@ export function memoryBudget(limitBytes: number): MemoryBudget {
   }
 }
 
+/** The runtime's share includes one storage worker. Each further one takes tens of megabytes, which only a larger limit can spare. */
+export function workersWithin({ limitBytes }: MemoryBudget): number {
+  return Math.max(1, Math.round(limitBytes / (512 << 20)))
+}
+
 /** The parts of `MemoryBudget.cacheBytes`. */
 const cacheShares = { headChunks: 0.4, blockPages: 0.2, queries: 0.2, history: 0.2 } as const
 

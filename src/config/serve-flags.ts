@@ -117,7 +117,7 @@ export const serveFlagTable = [
     ),
     'storage.workers': int(
       { initial: '0', hidden: true },
-      'Number of storage threads; 0: one less than there are processors. Not a flag of Prometheus.',
+      'Number of storage threads; 0: one less than there are processors, and at most one for each 512 MiB of memory. Not a flag of Prometheus.',
     ),
     'storage.limits.file': text('', 'File with limits for the number of series, read again at a reload. Not a flag of Prometheus.'),
     'storage.whole-blocks.path': text(

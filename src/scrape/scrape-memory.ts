@@ -21,24 +21,33 @@ const [lineFeed, hash] = [10, 35]
 export class ScrapeMemory {
   readonly #budget: MemoryBudget
   readonly #headBytes: () => number
+  readonly #freeBytes: () => number
   /** Size of all responses that are being watched. */
   watchedBytes = 0
   /** Number of refused series that all targets remember. */
   refusedSeries = 0
 
-  /** @param headBytes returns the memory that series take now. */
-  constructor(budget = memoryBudget(Infinity), headBytes = (): number => 0) {
+  /**
+   * @param headBytes returns the memory that series take now.
+   * @param freeBytes measures how far the process is below its limit.
+   */
+  constructor(budget = memoryBudget(Infinity), headBytes = (): number => 0, freeBytes = (): number => 0) {
+    this.#freeBytes = freeBytes
     this.#budget = budget
     this.#headBytes = headBytes
   }
 
   /**
-   * The memory for large responses. They may borrow half of what the head does not use; their series may need the other half. The minimum
-   * lets a large target continue after a restart, when its usual size is not known.
+   * The memory for large responses. They may borrow half of what the head does not use; their series may need the other half.
+   * After a restart, a target's usual size is not known, and its own series may fill the head. So while the process has memory to spare,
+   * a response may take as much as with an empty head.
    */
   get bytesMax(): number {
-    const { scrapeBytes, headBytes } = this.#budget
-    return scrapeBytes + Math.max(scrapeBytes, (headBytes - this.#headBytes()) / 2)
+    const { scrapeBytes, headBytes, queryBytes } = this.#budget
+    if (headBytes === Infinity) return Infinity
+    const besides = (usedBytes: number): number => scrapeBytes + Math.max(scrapeBytes, (headBytes - usedBytes) / 2)
+    const spareBytes = this.#freeBytes() + this.watchedBytes - queryBytes / 2
+    return Math.max(besides(this.#headBytes()), Math.min(besides(0), spareBytes))
   }
 
   /** The memory that is kept for later responses. */

@@ -3,18 +3,19 @@
 //
 //   BENCH=1 OVERLOAD_SHAPE=node|hive|prometheus OVERLOAD_MIB=500 OVERLOAD_SECONDS=600 npx vitest run test/bench/overload.test.ts
 //
-// OVERLOAD_PROMETHEUS names the program of the shape `prometheus`, whose figures are printed but not checked.
+// OVERLOAD_PROMETHEUS names the program of the shape `prometheus`, whose figures are printed but not checked. OVERLOAD_WORKERS sets
+// --storage.workers.
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
 import { startNats } from '../support/nats/server.ts'
-import { lines, sendNewSeries, sendQueries, Tally } from '../support/overload/load.ts'
+import { lines, ordinary, sendNewSeries, sendQueries, Tally } from '../support/overload/load.ts'
 import { residentMib, Watchdog } from '../support/overload/watchdog.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program, Server } from '../support/server.ts'
 
-const { OVERLOAD_SHAPE: shape = 'node', OVERLOAD_PROMETHEUS: prometheus = 'prometheus' } = process.env
+const { OVERLOAD_SHAPE: shape = 'node', OVERLOAD_PROMETHEUS: prometheus = 'prometheus', OVERLOAD_WORKERS: workers } = process.env
 const limitMib = Number(process.env['OVERLOAD_MIB'] ?? 500)
 const loadMs = Number(process.env['OVERLOAD_SECONDS'] ?? 120) * 1000
 const intervalMs = 5_000
@@ -62,6 +63,7 @@ async function prepareNodes({ alertmanager, ...jobs }) {
       `--storage.tsdb.path=${path}/data${i}`,
       `--web.listen-address=127.0.0.1:${port}`,
       '--web.enable-remote-write-receiver',
+      ...(workers === undefined ? [] : [`--storage.workers=${workers}`]),
       ...(nats === null ? [] : [`--cluster.nats=${nats.addresses.join(',')}`, `--cluster.name=n${i}`]),
     ]
     // What both programs would derive from a container's limit
@@ -106,7 +108,7 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   const checkMemory = (when, servers) => {
     report(`peak memory ${when}, MiB`, servers.map(({ watchdog }) => watchdog.peakMib).join(', '))
     check(`processes that ended ${when}`, servers.filter(({ process }) => process.ended).length, 0)
-    for (const { process, watchdog, log } of servers) if (process.ended && !watchdog.hasKilled) console.log(log.slice(-3_000))
+    for (const { process, log } of servers) if (process.ended) console.log(log.slice(-3_000))
   }
   const { state, peers } = await startPeers()
   const starts = await prepareNodes(peers)
@@ -118,11 +120,13 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   const stop = new AbortController()
   onTestFinished(() => stop.abort())
   const [writes, queries, writeMessages, queryMessages] = [new Tally(), new Tally(), new Map(), new Map()]
+  const panels = new Tally()
   const startMs = Date.now()
   state.isFlooding = true
   const load = [
     sendNewSeries(urls, stop.signal, writes, writeMessages),
     ...Array.from({ length: 20 }, (_, client) => sendQueries(urls[client % urls.length], client, stop.signal, queries, queryMessages)),
+    sendQueries(urls[0], 0, stop.signal, panels, new Map(), ordinary),
   ]
   const timeline = []
   let brokenMs = null
@@ -151,6 +155,7 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   report('responses to queries (0: broken off)', queries)
   for (const [status, text] of [...writeMessages, ...queryMessages]) report(`  the last ${status}`, text.trim().slice(0, 400))
   check('queries that succeeded', queries.get('200') ?? 0, expect.toSatisfy((count) => count > 0)) // prettier-ignore
+  check('responses to an ordinary dashboard', String(panels), expect.stringMatching(/^\d+ × 200$/))
   const scrapes = await orFailure(healthyScrapes(servers[0], startMs, endMs))
   check('scrapes of the healthy job', scrapes, { good: expect.any(Number), lost: 0 })
   check('series of the healthy job after it doubled', await orFailure(servers[0].value('count(steady)')), 200)

@@ -165,6 +165,33 @@ it('one series for each KiB of GOMEMLIMIT fits', async () => {
   expect(await value(node, 'count(app_requests_total)')).toBe(targets * 5000)
 }, timeoutMs) // prettier-ignore
 
+it('one target that takes most of the head continues after a restart', async () => {
+  const series = limitMib * 800
+  const { start } = homeOf(configOf([job('large', [await target(() => series, healthyLine)], { scrape_interval: '20s', scrape_timeout: '20s' })]))
+  for (const what of ['one large target', 'after kill -9']) {
+    const node = await start()
+    await until('a scrape', async () => (await targetOf(node, 'large')).health !== 'unknown', 120_000, 1000)
+    expect((await targetOf(node, 'large')).lastError, what).toBe('')
+    await until('all series', async () => (await value(node, 'count(app_requests_total)')) === series, 60_000, 1000)
+    await report(what, [node])
+    await node.child.stop('SIGKILL')
+  }
+}, timeoutMs) // prettier-ignore
+
+it('range queries over 100,000 series succeed or are refused, and return their memory', async () => {
+  const node = await homeOf(configOf([job('healthy', [await target(() => 100_000, healthyLine)], { scrape_interval: '15s' })])).start()
+  await until('two scrapes', async () => (await value(node, 'sum(count_over_time(up[1m]))')) >= 2, 120_000, 1000)
+  await report('before the queries', [node])
+  for (const steps of [60, 240, 1000, 240]) {
+    const end = Math.floor(Date.now() / 1000)
+    const range = new URLSearchParams({ query: '{__name__=~".+"}', start: `${end - 12}`, end: `${end}`, step: `${12 / steps}` })
+    const response = await fetch(`${node.url}/api/v1/query_range?${range}`)
+    if (response.ok) await response.body.pipeTo(new WritableStream())
+    else expect(await response.text()).toMatch(/it needs at least .* one query may use/)
+    await report(`${response.status} for ${steps} steps`, [node])
+  }
+}, timeoutMs) // prettier-ignore
+
 it('a start fits the limit, although the heads do not', async () => {
   const scrapes = Math.ceil(limitMib / 50)
   const bad = await target((scrape) => (scrape < scrapes ? 250_000 : 0), (i, scrape) => `req_total{code="200",path="/u/${scrape}/${i}"} 1\n`)

@@ -115,6 +115,45 @@ it('a start loads heads that exceed their share but fit into the memory', async 
   expect(await world.run(write(storage.appender.receiving(), 'a', names('m', 251), startMs + 1))).toMatchObject({ appended: 250 })
 })
 
+it('a writer in a hive forgets the labels of series that it has released', async () => {
+  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 7_200_000, storage: { seriesLimits: byJob(10) } })
+  calm(world)
+  world.startNode('a')
+  await world.clock.advance(10_000)
+  const { appender } = world.node('a').storage
+  for (let step = 0; step < 30; step++) {
+    const metrics = names('', 40, step * 40).map((name) => name.padEnd(500, 'x'))
+    await world.run(write(appender.receiving(), 'flood', metrics, world.clock.nowMs()))
+    await world.clock.advance(6000)
+  }
+  expect(appender.openSeries(0).entries.reduce((bytes, { announced }) => bytes + announced.length, 0)).toBeLessThan(200_000)
+  world.end()
+})
+
+it.each([
+  [200, true],
+  [2000, false],
+])('after %d series were sent and a node is lost, its replicas are replaced: %s', async (series, isReplaced) => {
+  const world = new HiveWorld(seededRng(1), { shards: 8, chunkRangeMs: 7_200_000, storage: { memory: withHead(300_000) } })
+  calm(world)
+  for (const name of ['a', 'b', 'c']) {
+    world.startNode(name)
+    await world.clock.advance(10_000)
+  }
+  await world.run(write(world.node('a').storage.appender.receiving(), 'flood', names('m', series), world.clock.nowMs()))
+  const lost = world.node('c').membership.number
+  const all = (role) => world.node('a').membership.table.rows.flatMap((row) => row[role])
+  world.crash('c')
+  await world.clock.advance(80_000)
+  expect(all('ready').filter((node) => node !== lost).length === 16).toBe(isReplaced)
+  for (const name of ['a', 'b']) expect(world.node(name).storage.workers.headBytes).toBeLessThan(310_000)
+  world.startNode('c')
+  await world.clock.advance(20_000)
+  expect([all('ready').length, all('learning').length]).toEqual([16, 0])
+  expect(all('ready').filter((node) => node === lost).length).toBeGreaterThanOrEqual(5)
+  world.end()
+})
+
 it('the replicas of a hive hold the same series, although nodes have different limits and crash', async () => {
   const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, storage: { seriesLimits: byJob(200) } })
   calm(world)

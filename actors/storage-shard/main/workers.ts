@@ -44,6 +44,8 @@ export type WorkersOptions = Readonly<{
   setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
   /** Runs a full garbage collection in the main thread. */
   collectGarbage?: (() => void) | undefined
+  /** Measures how far the process is below its memory limit. */
+  freeBytes?: (() => number) | undefined
   workers: number
   /** The shards to open at startup. Default: all. */
   held?: readonly number[]
@@ -97,7 +99,7 @@ export class StorageWorkers {
     this.replay = options.replay
     const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
     const pool = new MemoryPool(newPoolSetup(setup.memory ?? memoryBudget(Infinity), workers))
-    this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock)
+    this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, options.freeBytes)
     this.#stamps = new SharedArrayBuffer(workers * 4)
     this.#labelStamps = new Int32Array(this.#stamps)
     this.#running = Array.from({ length: workers }, (_, index) => {
@@ -122,6 +124,11 @@ export class StorageWorkers {
   /** An estimate of the memory that the series of all heads take. */
   get headBytes(): number {
     return this.#running.reduce((sum, { headBytes }) => sum + headBytes, 0)
+  }
+
+  /** How far the process is below its memory limit; 0 if that is not measured. */
+  freeBytes(): number {
+    return this.#options.freeBytes?.() ?? 0
   }
 
   /** A version number of a worker's labels. Cached responses about labels are valid while it stays the same. */

@@ -32,7 +32,7 @@ export class ThreadMemory {
   /** Collects the garbage if it exceeds this thread's share. To be called where nothing refers to it any more. */
   limitGarbage(): void {
     if (this.#garbageBytes < garbageBytesMin) return
-    if (this.#garbageBytes > (this.pool.limitBytes * garbageShare) / (this.pool.setup.workers + 1)) this.trim()
+    if (this.#garbageBytes > (this.pool.clientBytes * garbageShare) / (this.pool.setup.workers + 1)) this.trim()
   }
 
   /** Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its memory. */

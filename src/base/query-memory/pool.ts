@@ -1,6 +1,6 @@
 // Counts the memory of all running queries in shared memory, so that any thread can reserve more without sending a message.
 //
-//   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ head of each worker … │ slot … ┐
+//   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ room in the process │ head of each worker … │ slot … ┐
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
 // A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it wanted and fails.
@@ -18,7 +18,7 @@ export type PoolSetup = Readonly<{ buffer: SharedArrayBuffer; queryBytes: number
 /** Slots are numbered from 1. Work with slot 0 is not limited. */
 export const slotsMax = 2048
 
-const [totalCell, waitingCell, headCells] = [0, 1, 2]
+const [totalCell, waitingCell, roomCell, headCells] = [0, 1, 2, 3]
 const [granted, used, wanted, priority, slotCells] = [0, 1, 2, 3, 4]
 /** The limit if there is none; sums of two such sizes fit into a cell. */
 const kibMax = 2 ** 30 - 1
@@ -52,9 +52,20 @@ export class MemoryPool {
     return Math.min(queryBytes + Math.max(0, unused) / 2, kibMax * 1024)
   }
 
+  /** The size of the pool for clients: less than `limitBytes` if the process has no room for that, but at least half of the queries' share. */
+  get clientBytes(): number {
+    const room = this.#bytesAt(roomCell)
+    return room === 0 ? this.limitBytes : Math.min(this.limitBytes, Math.max(room, this.setup.queryBytes / 2))
+  }
+
+  /** Records how much memory the process has for queries, as measured, including what they have reserved. */
+  setRoom(bytes: number): void {
+    Atomics.store(this.#cells, roomCell, Math.max(1, kibOf(bytes)))
+  }
+
   /** The most that one query can get. */
   limitOf(of: Priority): number {
-    return Math.floor((this.limitBytes * (of === priorities.rule ? 1 : singleShare)) / 1024) * 1024
+    return Math.floor((of === priorities.rule ? this.limitBytes : this.clientBytes * singleShare) / 1024) * 1024
   }
 
   get reservedBytes(): number {
@@ -135,7 +146,12 @@ export class MemoryPool {
 
   #grant(slot: number, kib: number, slotKib: number): boolean {
     const cells = this.#cells
-    const limitKib = (this.limitBytes / 1024) * (this.isOfRule(slot) ? 1 : this.isSmall(slotKib * 1024) ? smallShare : largeShare)
+    const limitKib =
+      (this.isOfRule(slot)
+        ? this.limitBytes
+        : this.isSmall(slotKib * 1024)
+          ? this.limitBytes * smallShare
+          : this.clientBytes * largeShare) / 1024
     if (slotKib * 1024 > this.limitOf(this.isOfRule(slot) ? priorities.rule : priorities.client)) return false
     if (Atomics.add(cells, totalCell, kib) + kib > limitKib) {
       Atomics.sub(cells, totalCell, kib)

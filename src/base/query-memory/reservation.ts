@@ -57,10 +57,12 @@ export class Reservation extends Cancel {
     const outer = this.#account
     this.#account = this.#thread.open(this.slot)
     try {
-      const results = await work()
-      pool.discharge(this.slot, pool.usedBytes(this.slot) - before)
-      return results
+      return await work()
     } finally {
+      const bytes = pool.usedBytes(this.slot) - before
+      pool.discharge(this.slot, bytes)
+      // The results have been copied to this thread, even if the work has failed since
+      this.#thread.addGarbage(bytes - this.#account.usedBytes)
       this.#account.close()
       this.#account = outer
     }

@@ -4,10 +4,12 @@ import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import { workersWithin } from '../../base/memory-budget.ts'
 import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../ports/node/compute.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
+import { limitGarbage } from '../../ports/node/garbage-limit.ts'
 import { setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
@@ -21,7 +23,7 @@ import type { HiveNode } from '../../server/hive/open.ts'
 import type { OpeningStorage } from '../../server/storage/node-storage.ts'
 import type { Loaded } from '../../server/prometheus/configuration.ts'
 import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
-import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
+import { actedOnFlags, budgetOf, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
 
 /** Features that `serve` supports; then features of Prometheus that need no switch here. */
@@ -59,8 +61,9 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   logFlagNotices(parsed, logger)
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
-  const workers = parsed.flags['storage.workers'] || compute.workersDefault
-  compute.prepare(storageWorker, workers)
+  const workers = parsed.flags['storage.workers'] || Math.min(compute.workersDefault, workersWithin(budgetOf(parsed.flags)))
+  // A worker needs a shard. Threads that are prepared in vain would keep their memory
+  compute.prepare(storageWorker, parsed.flags.agent ? 1 : Math.min(workers, parsed.flags['storage.shards']))
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration } = await import('../../server/prometheus/configuration.ts')
@@ -210,6 +213,7 @@ async function run(
     setHeapFlags()
     // By default, V8 lets each thread keep more than a hundred megabytes of garbage
     if (limitBytes <= smallLimitBytes) setSmallHeapFlags()
+    limitGarbage(limitBytes, limitBytes <= smallLimitBytes ? 50 : 0)
     await server.start()
     await pushgateway?.start()
     keepCompiledLater(loadRest)

@@ -206,7 +206,11 @@ export function createScrapes({ settings, storage, ports, runtime, loaded }: Rol
     runtime,
     ...workOf(ports, pauses),
     appender: storage.appender.lingering(),
-    memory: new ScrapeMemory(settings.memory, () => storage.workers.headBytes),
+    memory: new ScrapeMemory(
+      settings.memory,
+      () => storage.workers.headBytes,
+      () => storage.workers.freeBytes(),
+    ),
     http,
     logger: scrapeLogger,
     features: {

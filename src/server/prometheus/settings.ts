@@ -93,8 +93,12 @@ export function settingsOf({ flags, given, features }: Given): Settings {
       sizeBytes: flags['storage.tsdb.retention.size'],
     },
     logLevel: flags['log.level'] as LogLevel,
-    memory: memoryBudget(memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null)),
+    memory: budgetOf(flags),
   }
+}
+
+export function budgetOf(flags: ServeFlags): MemoryBudget {
+  return memoryBudget(memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null))
 }
 
 /** Optional parts of the server: the flag that starts the part, and the beginning of its other flags. */

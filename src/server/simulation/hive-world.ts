@@ -27,6 +27,7 @@ import { openAlertmanager, type OpenAlertmanager } from '../alertmanager/assembl
 import { MemberStorage } from '../hive/member-storage.ts'
 import { Roles } from '../prometheus/roles.ts'
 import { openStorage, type Storage } from '../storage/storage.ts'
+import type { StorageOptions } from '../storage/storage-options.ts'
 import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration, type Work } from './configuration.ts'
 import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
@@ -59,7 +60,7 @@ export type HiveWorldOptions = Readonly<{
   /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
   /** Replaces settings of the small storage. */
-  storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax'>>
+  storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax'> & Pick<StorageOptions, 'memory'>>
   /** Opens the history of a node, where the hive has a bucket. */
   openHistory?: (
     node: Readonly<{ machine: Machine; logger: Logger; storage: Storage; member: MemberStorage; membership: NodeMembership }>,
@@ -332,6 +333,7 @@ export class HiveWorld {
         address: `http://${name}:80`,
         shards,
         copies: 2,
+        headBytes: this.#options.storage?.memory?.headBytes ?? Infinity,
         workSlots: 64,
       },
       { ...wire({}), ...ports },

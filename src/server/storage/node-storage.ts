@@ -13,6 +13,7 @@ import type { HivePart } from './hive-part.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../ports/node/collect-garbage.ts'
+import { residentBytes } from '../../ports/node/resident-memory.ts'
 
 /** For agents, which never write blocks. */
 const agentRangeMs = 365 * 86_400_000
@@ -70,6 +71,7 @@ export function openNodeStorage(
       logger,
       replay,
       collectGarbage,
+      freeBytes: () => settings.memory.limitBytes - residentBytes(),
       onRecovering: recovering.resolve,
       ...(hive !== undefined && { hive: hive.part }),
     },

@@ -44,6 +44,8 @@ export type StorageDependencies = Readonly<{
   onRecovering?: () => void
   /** Runs a full garbage collection in the main thread. */
   collectGarbage?: () => void
+  /** Measures how far the process is below its memory limit; negative above it. */
+  freeBytes?: () => number
   /** Set if this node is in a hive. */
   hive?: HivePart
   /** Replaces the storage workers' program: a simulation runs it in the same thread, with its own disk and clock. */
@@ -314,6 +316,7 @@ function newWorkers(
       blocks: options.blocks,
     },
     collectGarbage: deps.collectGarbage,
+    freeBytes: deps.freeBytes,
     ...heard,
     ...(hive !== undefined && { held: hive.held, others: hive }),
   })

@@ -75,15 +75,19 @@ const heaviest = [
   plain('/federate', 'match[]', 'wide_total'),
 ]
 
+/** The panels of an ordinary dashboard. */
+export const ordinary = [range('steady', 240), range('sum by (job) (rate(steady[1m]))', 240), plain('/api/v1/query', 'query', 'up')]
+
 export async function sendQueries(
   url: string,
   client: number,
   signal: AbortSignal,
   tally: Tally,
   messages: Map<number, string>,
+  paths = heaviest,
 ): Promise<void> {
   for (let turn = client; !signal.aborted; turn++) {
-    const { status, text } = await send(url + heaviest[turn % heaviest.length]!(), signal)
+    const { status, text } = await send(url + paths[turn % paths.length]!(), signal)
     if (signal.aborted) return
     tally.count(String(status))
     if (status >= 300) messages.set(status, text)

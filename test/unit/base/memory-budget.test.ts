@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { budgetMetrics, cacheBytes, memoryBudget } from '../../../src/base/memory-budget.ts'
+import { budgetMetrics, cacheBytes, memoryBudget, workersWithin } from '../../../src/base/memory-budget.ts'
+import { garbageFlags } from '../../../src/ports/node/garbage-limit.ts'
 
 it.each([64, 240, 500, 1024, 65_536])('the shares of %d MiB add up to the limit, and none is empty', (mebibytes) => {
   const { limitBytes, ...parts } = memoryBudget(mebibytes * 2 ** 20)
@@ -13,6 +14,22 @@ it('a cache shrinks only if the budget is small', () => {
   expect(cacheBytes(memoryBudget(Infinity), 'headChunks', 256 << 20)).toBe(256 << 20)
   expect(cacheBytes(memoryBudget(2 ** 34), 'headChunks', 256 << 20)).toBe(256 << 20)
   expect(cacheBytes(memoryBudget(500 << 20), 'headChunks', 256 << 20)).toBeLessThan(32 << 20)
+})
+
+it('a small limit allows few storage workers', () => {
+  expect([64, 450, 767, 768, 3686, Infinity].map((mib) => workersWithin(memoryBudget(mib * 2 ** 20)))).toEqual([1, 1, 1, 2, 7, Infinity])
+})
+
+it.each([
+  [100, 0, '--heap-growing-percent=0 --no-optimize-for-size'],
+  [250, 0, '--heap-growing-percent=100 --no-optimize-for-size'],
+  [250, 50, '--heap-growing-percent=50 --no-optimize-for-size'],
+  [500, 50, '--heap-growing-percent=33 --no-optimize-for-size'],
+  [950, 50, '--heap-growing-percent=10 --no-optimize-for-size'],
+  [951, 50, '--heap-growing-percent=10 --optimize-for-size'],
+  [2000, 0, '--heap-growing-percent=10 --optimize-for-size'],
+])('with %d of 1,000 bytes used and a usual growth of %d, V8 gets %s', (usedBytes, usualPercent, flags) => {
+  expect(garbageFlags(1000, usedBytes, usualPercent)).toBe(flags)
 })
 
 it('without a limit, nothing is bounded or reported', () => {

@@ -13,8 +13,9 @@ const MiB = 1 << 20
 function rig(headBytes = 0) {
   const clock = simulatedClock(0)
   const pool = new MemoryPool(newPoolSetup({ queryBytes: 100 * MiB, headBytes }, 1))
+  const process = { freeMib: Infinity }
   const collections = { count: 0 }
-  const queue = new MemoryQueue(new ThreadMemory(pool, () => collections.count++), clock)
+  const queue = new MemoryQueue(new ThreadMemory(pool, () => collections.count++), clock, () => process.freeMib * MiB)
   /** Starts a query that reserves memory, and keeps it until `finish` is called. */
   const start = async (mib, kind = 'client', more = {}) => {
     const query = { state: 'waiting', signal: new Cancel(), finish: async () => {} }
@@ -33,7 +34,7 @@ function rig(headBytes = 0) {
     await clock.settle()
     return query
   }
-  return { clock, pool, queue, start, collections }
+  return { clock, pool, queue, start, collections, process }
 }
 const states = (...queries) => queries.map(({ state }) => state)
 
@@ -98,6 +99,18 @@ it('queries borrow half of what the head does not use', () => {
   const { pool } = rig(300 * MiB)
   const limits = [0, 200, 400].map((mib) => (pool.setHeadBytes(0, mib * MiB), pool.limitBytes / MiB))
   expect(limits).toEqual([250, 150, 100])
+})
+
+it('the pool of clients shrinks with the memory that the process has left, down to half', async () => {
+  const { start, clock, process } = rig()
+  const query = await start(70)
+  process.freeMib = 0
+  await clock.advance(100)
+  expect(query.state).toBe('running')
+  process.freeMib = -100
+  await clock.advance(100)
+  expect(query.state).toContain('it needs at least 70 MiB of memory, and one query may use 40 MiB')
+  expect(states(await start(40), await start(60, 'rule'))).toEqual(['running', 'running'])
 })
 
 it('garbage is collected when there is much of it, and the rest when the server trims', async () => {

@@ -74,6 +74,17 @@ it('refused series are forgotten at once if they take too much memory', async ()
   expect(rig.appender.open_.size).toBe(6)
 })
 
+it.each([
+  [2.5e6, 150, false],
+  [4.5e6, 150, true],
+  [1e9, 165, false],
+])('after a restart with a full head and %d bytes to spare, %d long lines are read: %s', async (freeBytes, lines, isRead) => {
+  const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6, queryBytes: 2e6 }
+  const rig = rigOf({ memory: new ScrapeMemory(budget, () => 6e6, () => freeBytes) }) // prettier-ignore
+  rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
+  expect((await rig.scrape()).error).toMatch(isRead ? /^$/ : /too large/)
+})
+
 it('a large target continues when others have filled the head, but cannot grow much', async () => {
   let headBytes = 0
   const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6 }

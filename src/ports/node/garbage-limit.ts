@@ -1,0 +1,32 @@
+// Keeps garbage within the memory that the process has left, as GOMEMLIMIT does in Go. After each full collection, V8 lets a thread's heap
+// and its buffers grow by some percentage before the next one. That percentage is a flag, which applies to all threads.
+import { setFlagsFromString } from 'node:v8'
+import { residentBytes } from './resident-memory.ts'
+
+const checkMs = 250
+/** Below this, a thread would do little else than collect. */
+const percentMin = 10
+/** V8 itself chooses up to this. */
+const percentMax = 300
+/** Above this share of the limit, collections also shrink the spaces of young objects and compact the rest, which takes longer. */
+const shrinkFrom = 0.95
+
+/**
+ * To be called after the flags of heap-flags.js are set.
+ * @param usualPercent the growth while there is plenty of memory; 0 leaves it to V8.
+ */
+export function limitGarbage(limitBytes: number, usualPercent: number): void {
+  if (limitBytes === Infinity) return
+  let current = garbageFlags(limitBytes, 1, usualPercent)
+  setInterval(() => {
+    const flags = garbageFlags(limitBytes, residentBytes(), usualPercent)
+    if (flags !== current) setFlagsFromString((current = flags))
+  }, checkMs).unref()
+}
+
+/** Garbage may take a third of the free memory. The rest is for series, scrapes and queries. */
+export function garbageFlags(limitBytes: number, usedBytes: number, usualPercent: number): string {
+  const affordable = Math.floor((100 * (limitBytes - usedBytes)) / 3 / usedBytes)
+  const percent = affordable >= (usualPercent || percentMax) ? usualPercent : Math.max(percentMin, affordable)
+  return `--heap-growing-percent=${percent} --${usedBytes > limitBytes * shrinkFrom ? '' : 'no-'}optimize-for-size`
+}
