@@ -9,6 +9,7 @@ import { ByteWriter } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { freeColumn } from '../../src/base/short-lived-columns.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../src/ports/disk.ts'
 import type { LogRecord } from '../../cluster/ports.ts'
@@ -73,7 +74,7 @@ export class ReceivedRecords {
   #lastsOf(path: string): Map<number, number> {
     const lasts = new Map<number, number>()
     try {
-      for (const { shard, offset } of entriesOf(this.#deps.disk.read(path))) lasts.set(shard, offset)
+      this.#forEachEntry(path, ({ shard, offset }) => lasts.set(shard, offset))
     } catch (thrown) {
       this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s replicas received before this start')
     }
@@ -207,12 +208,22 @@ export class ReceivedRecords {
     let next = from
     for (const { path, lasts } of this.#files.slice()) {
       if ((lasts.get(shard) ?? 0) < next) continue
-      for (const { shard: its, ...record } of entriesOf(this.#deps.disk.read(path))) {
-        if (its !== shard || record.offset !== next) continue
-        yield { ...record, bytes: record.bytes.slice() }
-        next++
-      }
+      // All shards read at the same time, so none may keep the whole file while it yields.
+      const records: LogRecord[] = []
+      this.#forEachEntry(path, ({ shard: its, ...record }) => {
+        if (its === shard && record.offset === next + records.length) records.push({ ...record, bytes: record.bytes.slice() })
+      })
+      next += records.length
+      yield* records
     }
+  }
+
+  /** The bytes of an entry are valid only during its call. */
+  #forEachEntry(path: string, visit: (entry: Entry) => void): void {
+    const file = this.#deps.disk.read(path)
+    for (const entry of entriesOf(file)) visit(entry)
+    // A small file may share its memory with other buffers.
+    if (file.byteLength === file.buffer.byteLength) freeColumn(file)
   }
 
   async close(): Promise<void> {

@@ -52,7 +52,15 @@ export class RequestDispatcher {
   /** @param isBusy whether another request runs, further up the call stack. */
   take(request: WorkerRequest, isBusy: boolean): void {
     if (!isBusy && this.#waiting.length === 0) return this.#begin(request)
-    if (this.#waiting.push(request) === 1) this.#nextTurn(this.#beginNext)
+    this.#waiting.splice(this.#placeOf(request), 0, request)
+    if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
+  }
+
+  /** A rule's request passes those of clients, each of which may take long until its first pause. */
+  #placeOf({ reservation }: WorkerRequest): number {
+    const { pool } = this.#deps.memory
+    if (!pool.isOfRule(reservation)) return this.#waiting.length
+    return this.#waiting.findLastIndex((other) => other.reservation === 0 || pool.isOfRule(other.reservation)) + 1
   }
 
   readonly #beginNext = (): void => {

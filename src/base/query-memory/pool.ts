@@ -52,7 +52,7 @@ export class MemoryPool {
     return Math.min(queryBytes + Math.max(0, unused) / 2, kibMax * 1024)
   }
 
-  /** The size of the pool for clients: less than `limitBytes` if the process has no room for that, but at least half of the queries' share. */
+  /** The size of the pool for clients: less than `limitBytes` if the process lacks room, but at least half of the queries' share. */
   get clientBytes(): number {
     const room = this.#bytesAt(roomCell)
     return room === 0 ? this.limitBytes : Math.min(this.limitBytes, Math.max(room, this.setup.queryBytes / 2))
