@@ -178,7 +178,7 @@ it('one target that takes most of the head continues after a restart', async () 
   }
 }, timeoutMs) // prettier-ignore
 
-it('range queries over 100,000 series succeed or are refused, and return their memory', async () => {
+it('range queries over 100,000 series succeed or are refused within the limit', async () => {
   const node = await homeOf(configOf([job('healthy', [await target(() => 100_000, healthyLine)], { scrape_interval: '15s' })])).start()
   await until('two scrapes', async () => (await value(node, 'sum(count_over_time(up[1m]))')) >= 2, 120_000, 1000)
   await report('before the queries', [node])
