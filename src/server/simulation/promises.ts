@@ -207,6 +207,9 @@ function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
     untilMs = nextMs
     nextMs = fromMs + intervalMs + 1 + takeoverMs * disturbances({ faults }, fromMs, untilMs + underWayMs)
     for (const { kind, atMs, forMs } of faults) {
+      // One node reloads halfway through a rollout. As in Prometheus, a changed target then starts again at another offset
+      const halfwayMs = atMs + forMs / 2
+      if (kind === 'a configuration is rolled out' && halfwayMs > fromMs && halfwayMs <= untilMs) nextMs += intervalMs
       const isUnseen = apartKinds.includes(kind) || !isSomebodyThere(plan, Math.max(atMs, fromMs))
       if (isUnseen && atMs < untilMs && atMs + forMs + takeoverMs > fromMs) nextMs = Math.max(nextMs, atMs + forMs + takeoverMs)
     }
