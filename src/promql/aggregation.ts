@@ -34,6 +34,10 @@ export class Grouping {
     if (group === undefined) this.#seen.set(labels, (group = this.#find(labels)))
     return group
   }
+  /** The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`. */
+  groupWith(labels: Labels): number {
+    return this.#known(labelsKey(labels), labels)
+  }
   #find(labels: Labels): number {
     if (this.#without) return this.#known(labelsKey((labels = this.#kept(labels))), labels)
     const names = this.#names
@@ -395,12 +399,12 @@ export class Accumulator {
     }
   }
 
-  /** Merges the partial result of another accumulator into this one. */
-  merge(part: PartialAggregate): void {
+  /** Merges the partial result of another accumulator into this one. @param groups for each of its groups, the number here. */
+  merge(part: PartialAggregate, groups: Int32Array): void {
     const steps = this.#steps
+    this.#reserve(this.#grouping.labels.length)
     for (let g = 0; g < part.labels.length; g++) {
-      const group = this.#grouping.groupOf(part.labels[g]!)
-      this.#reserve(group + 1)
+      const group = groups[g]!
       if (part.dropNames[g] === 1) this.#drop[group] = 1
       this.#budget.tick(steps)
       for (let k = 0; k < steps; k++) {

@@ -1,4 +1,5 @@
 // Merges the results of a leaf from several sources.
+import { appendAll } from '../../base/append-all.ts'
 import { Accumulator, Grouping, type PartialAggregate } from '../aggregation.ts'
 import { Annotations } from '../annotations.ts'
 import type { Budget } from '../budget.ts'
@@ -43,11 +44,10 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
     }
     const grouping = new Grouping(aggregate.grouping, aggregate.without)
     const accumulator = new Accumulator(aggregate.op, steps, grouping, aggregate.exprSpan, annotations, budget)
-    openGroups(
-      grouping,
-      results.map((result) => result.parts[i]!),
-    )
-    for (const result of results) accumulator.merge(result.parts[i]!)
+    const parts = results.map((result) => result.parts[i]!)
+    const groups = mergedGroups(grouping, parts)
+    let first = 0
+    for (const part of parts) accumulator.merge(part, groups.subarray(first, (first += part.labels.length)))
     merged.parts.push(accumulator.part())
     merged.kept.push(null)
   })
@@ -75,13 +75,16 @@ function concatenate(steps: number, vectors: readonly Vector[], budget: Budget):
     }
     return out
   }
-  const owners = filled.flatMap((vector) => new Array<Vector>(vector.length).fill(vector))
-  const places = filled.flatMap(({ length }) => Array.from({ length }, (_, row) => row))
+  const owners = joined(filled.map((vector) => new Array<Vector>(vector.length).fill(vector)))
+  const places = joined(filled.map(({ labels }) => labels.map((_, row) => row)))
   order.forEach((one, i) => {
     const [from, row] = [owners[one]!, places[one]!]
     budget.tick(steps >> 3)
-    out.values.set(from.values.subarray(row * steps, (row + 1) * steps), i * steps)
-    out.presence.set(from.presence.subarray(row * steps, (row + 1) * steps), i * steps)
+    // Most rows are too short to be worth two views each
+    for (let k = 0; k < steps; k++) {
+      out.values[i * steps + k] = from.values[row * steps + k]!
+      out.presence[i * steps + k] = from.presence[row * steps + k]!
+    }
     push(from, row)
   })
   return out
@@ -95,20 +98,29 @@ export function groupOrder(parts: readonly PartialAggregate[]): number[] | null 
   return creationOrder(parts.map(({ labels, createdUs }) => ({ length: labels.length, createdUs })))
 }
 
-function openGroups(grouping: Grouping, parts: readonly PartialAggregate[]): void {
-  const order = groupOrder(parts)
-  if (order === null) return
-  const all = parts.flatMap(({ labels }) => labels)
-  for (const group of order) grouping.groupOf(all[group]!)
+/** For the groups of all parts, one part after the other, their numbers in the merged result. */
+function mergedGroups(grouping: Grouping, parts: readonly PartialAggregate[]): Int32Array {
+  const all = joined(parts.map(({ labels }) => labels))
+  const groups = new Int32Array(all.length)
+  for (const i of groupOrder(parts) ?? all.keys()) groups[i] = grouping.groupWith(all[i]!)
+  return groups
 }
 
 /** Indexes in the joined lists, sorted by creation; null if they are sorted already, or if some creation times are unknown. */
 function creationOrder(lists: readonly Readonly<{ length: number; createdUs: readonly number[] | null }>[]): number[] | null {
   const filled = lists.filter(({ length }) => length > 0)
   if (filled.some(({ createdUs }) => createdUs === null)) return null
-  const times = filled.length === 1 ? filled[0]!.createdUs! : filled.flatMap(({ createdUs }) => createdUs!)
+  const times = joined(filled.map(({ createdUs }) => createdUs!))
   if (times.every((time, i) => i === 0 || times[i - 1]! <= time)) return null
-  return Array.from(times, (_, i) => i).sort((a, b) => times[a]! - times[b]!)
+  return times.map((_, i) => i).sort((a, b) => times[a]! - times[b]!)
+}
+
+/** Like `flat`, which takes many times as long for each element. */
+function joined<T>(lists: readonly (readonly T[])[]): readonly T[] {
+  if (lists.length === 1) return lists[0]!
+  const all: T[] = []
+  for (const list of lists) appendAll(all, list)
+  return all
 }
 
 export function addTo(into: Float64Array, from: Float64Array): void {
