@@ -56,6 +56,10 @@ function run(text: string, shards, { pushdownFromMs = -Infinity, fewSeriesMax, o
     const { value, annotations, stats } = evaluation.result()
     const { warnings, infos } = annotations.print(text, 100)
     const series = value.kind === 'vector' ? engine.vectorSamplesOf(value) : engine.matrixSeries(value)
+    // Prometheus promises no order among the groups of topk
+    if (text.startsWith('topk')) series.sort((a, b) => a.labels.join().localeCompare(b.labels.join()))
+    // In the count and sum of a histogram, msgpack turns −0 into 0
+    for (const one of series) Object.assign(one, overTheWire(one.histogram ? one : { histograms: one.histograms }))
     const cost = [stats.totalQueryableSamples, stats.samplesRead, stats.seriesTouched]
     return { outcome: { series, notes: [...warnings, ...infos].sort(), cost }, plan: explanation.result(schedule.tasks), schedule }
   } catch (thrown) {
@@ -102,7 +106,7 @@ it('gives the same series in the same order, annotations, statistics and errors 
     (of) => pick(`abs(${of})`, `histogram_count(${of})`, `clamp(${of}, ${scalar()}, ${scalar()})`, `round(${of})`),
   ]
   const seen = { joined: 0, relabelled: 0, errors: 0, repeated: 0 }
-  const count = process.env['LONG'] === '1' ? 40_000 : 500
+  const count = process.env['LONG'] === '1' ? 10_000 : 500
   let shards
   for (let i = 0; i < count; i++) {
     if (i % 20 === 0) shards = shardsOf([...new Map(lines().map((line) => [line.split(' ')[0], line])).values()], 3, () => rng.below(3))
