@@ -70,7 +70,7 @@ function evaluateRules({ nodes }: MeasuredNodes, groups: readonly string[]): Pro
 const shown = (numbers: readonly number[], digits = 2): string => numbers.map((one) => one.toFixed(digits)).join(' ')
 
 it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
-  'the busiest node of a hive does less than a lone node (skipped unless BENCH=1 and RULES names a folder: it takes 15 minutes)',
+  'the busiest node of a hive does less than a lone node (skipped unless BENCH=1 and RULES names a folder: it takes 18 minutes)',
   async () => {
     const targets = clusterTargets(Number(env['SERIES'] ?? 1_000_000))
     const series = targets.reduce((sum, { lines }) => sum + lines.length, 0)

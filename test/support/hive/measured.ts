@@ -10,7 +10,7 @@ import { ServerHome, type Server } from '../server.ts'
 /** The numbers of nodes to compare; 1 is a lone node without NATS. */
 export const nodeCounts = (process.env['NODES'] ?? '1,3,8').split(',').map(Number)
 
-const idleSeconds = 8
+const idleSeconds = 15
 const megabytesOf = ({ process: { pid } }: Server): number =>
   Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
 
@@ -34,7 +34,8 @@ export class MeasuredNodes {
       this.nodes.push(await this.#homes[i].start())
     }
     if (nats !== null) await until('the hive has settled', async () => (await this.nodes[0].api('cluster')).settled, 240_000, 500)
-    await sleep(3_000)
+    // A node that has just started or received replicas is not idle yet
+    await sleep(20_000)
     const before = this.#cpu()
     await sleep(idleSeconds * 1_000)
     this.#idleCpu = this.#cpu().map((seconds, i) => (seconds - before[i]) / idleSeconds)
