@@ -4,6 +4,7 @@
 import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { keepingNegativeZeros } from './negative-zero.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -127,7 +128,7 @@ export type MapsIn<T> =
 const codec = new Packr({ useRecords: false, moreTypes: true })
 
 export function encodePeerMessage(message: unknown): Uint8Array {
-  const bytes = codec.pack(message)
+  const bytes = codec.pack(keepingNegativeZeros(message))
   // The codec would keep the buffer of its largest message for ever
   if (bytes.length > 1 << 20) codec.useBuffer(Buffer.allocUnsafeSlow(8192))
   return bytes

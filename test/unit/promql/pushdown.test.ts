@@ -58,8 +58,6 @@ function run(text: string, shards, { pushdownFromMs = -Infinity, fewSeriesMax, o
     const series = value.kind === 'vector' ? engine.vectorSamplesOf(value) : engine.matrixSeries(value)
     // Prometheus promises no order among the groups of topk
     if (text.startsWith('topk')) series.sort((a, b) => a.labels.join().localeCompare(b.labels.join()))
-    // In the count and sum of a histogram, msgpack turns −0 into 0
-    for (const one of series) Object.assign(one, overTheWire(one.histogram ? one : { histograms: one.histograms }))
     const cost = [stats.totalQueryableSamples, stats.samplesRead, stats.seriesTouched]
     return { outcome: { series, notes: [...warnings, ...infos].sort(), cost }, plan: explanation.result(schedule.tasks), schedule }
   } catch (thrown) {
