@@ -45,8 +45,8 @@ export default defineConfig({
     projects: [
       { extends: true, test: { name: 'isolated', include: ['test/**/*.test.ts'], exclude: [...simulated, ...unit, ...long] } },
       { extends: true, test: { name: 'long', include: long } },
-      { extends: true, test: { name: 'simulated', include: simulated, isolate: false } },
-      { extends: true, test: { name: 'unit', include: unit, isolate: false } },
+      { extends: true, test: { name: 'simulated', include: simulated, exclude: long, isolate: false } },
+      { extends: true, test: { name: 'unit', include: unit, exclude: long, isolate: false } },
     ],
   },
 })

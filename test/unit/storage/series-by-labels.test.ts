@@ -23,6 +23,8 @@ it('gives the series of some shards, sorted as their labels are', () => {
   const shard = (id) => ({ head, members: () => all.filter((series) => head.shards[series] === id) })
   const sorted = finishSteps(seriesByLabels([shard(0), shard(2)]))
   const expected = all.filter((series) => head.shards[series] !== 1)
-  expect(sorted).toEqual(expected.sort((a, b) => compareLabels(head.labels(a), head.labels(b))))
+  expect(sorted.toSorted((a, b) => a - b)).toEqual(expected)
+  // Series of two shards may have equal labels, and then any order
+  expect(sorted.map((series) => head.labels(series))).toEqual(expected.map((series) => head.labels(series)).sort(compareLabels))
   expect(sorted.length).toBeGreaterThan(200)
 })

@@ -21,7 +21,7 @@ function node(rows, held, changes = {}) {
     steadyMs: Infinity,
     unclaimedMs: () => Infinity,
     alive: [1, 2],
-    table: { rows },
+    table: { rows, nodes: [] },
     isAlive: (one) => membership.alive.includes(one),
     onChange: (handler) => ((membership.changed = handler), () => {}),
     promote: change('promote', { ready: [1, 2] }),
@@ -30,6 +30,7 @@ function node(rows, held, changes = {}) {
     changeLogs: async () => {},
   }
   const workers = {
+    headBytes: 0,
     holds: (shard) => replicas.has(shard),
     positionOf: (shard) => (replicas.has(shard) ? { log: replicas.get(shard), offset: 5 } : null),
     hold: async (shard) => void (done.push(`open ${shard}`), replicas.set(shard, 1)),
@@ -126,7 +127,7 @@ it('gives no answer that lacks a replica which was dropped meanwhile', async () 
   await clock.advance(100)
   expect(await before).toEqual(['an answer'])
   const during = ask()
-  membership.table = { rows: [{ ready: [2], learning: [] }] }
+  membership.table = { rows: [{ ready: [2], learning: [] }], nodes: [] }
   membership.changed()
   await clock.advance(100)
   await expect(during).rejects.toMatchObject({ code: 'UNAVAILABLE' })
