@@ -122,7 +122,7 @@ export class LogChanges {
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
-    if (first !== replica.log && base === replica.offset) {
+    if (first !== replica.log && base === replica.offset && !(await this.#isLostAgain(shard, row))) {
       await log.restart(shard, first)
       if (isOver()) return null
       await begins(shard, first)
@@ -175,6 +175,18 @@ export class LogChanges {
     return goneBehind(row, {
       offset, applied, newestMs: await newestMs(shard), isTorn: base === 0 && isTorn(shard, offset), nowMs: clock.nowMs(),
     }) // prettier-ignore
+  }
+
+  /**
+   * Whether NATS has lost a new log after another replica had applied records from it. Its stream must not be created again: it would have
+   * other records at the same offsets, which that replica would skip.
+   */
+  async #isLostAgain(shard: ShardId, row: TableRow): Promise<boolean> {
+    const first = logOf(row)
+    if (await this.#isThere(shard, first, [])) return false
+    const { positions } = await this.#others(shard, row)
+    const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
+    return followers.length > 0 && !(await this.#isThere(shard, first, followers))
   }
 
   /** Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is trimmed past it. */
