@@ -17,7 +17,7 @@ export async function orderOthers(
   peers: Pick<Peers, 'request'>,
 ): Promise<Map<string, unknown>> {
   const before = membership.table
-  const asked = before.nodes.filter(
+  const recipients = before.nodes.filter(
     ({ number, name, state }) =>
       state !== 'left' && (only === undefined ? order.kind === 'cleanTombstones' || membership.isAlive(number) : name === only),
   )
@@ -25,7 +25,7 @@ export async function orderOthers(
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
     // A shard that moves meanwhile may leave one node before its snapshot, and reach another after its snapshot
     const isKept = (node: number, shard: number): boolean =>
-      asked.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
+      recipients.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
     // The series of a shard that has split off meanwhile were in the replicas of its ancestor
     const readyBefore = (shard: number): readonly number[] => before.rows[shardOfHash(shard, before.rows.length)]!.ready
     const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => isKept(node, i)))
@@ -35,7 +35,7 @@ export async function orderOthers(
       })
   }
   demandAllShards()
-  const others = asked.filter(({ number }) => number !== membership.number)
+  const others = recipients.filter(({ number }) => number !== membership.number)
   const responses = await Promise.all(
     others.map(async ({ number, name }) => [name, await peers.request(number, order, longDeadlineMs)] as const),
   )

@@ -76,8 +76,8 @@ export class SplitSending {
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
       const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isPatient: true }
-      const ask = { kind: 'ask', operation: operations.samples.name, question, ...about } as const
-      return ((await request(leaderOf(membership, other), ask, longDeadlineMs)) as SeriesColumns[][]).flat()
+      const message = { kind: 'ask', operation: operations.samples.name, question, ...about } as const
+      return ((await request(leaderOf(membership, other), message, longDeadlineMs)) as SeriesColumns[][]).flat()
     }
     return (await Promise.all(Array.from(rows.keys(), read))).flat()
   }

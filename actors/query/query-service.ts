@@ -311,21 +311,21 @@ export class QueryService {
   /** Runs the query when there is memory and a concurrency slot for it, and records how it went. */
   async #run<T extends FinalResponse>(request: QueryRequest, origin: QueryOrigin | null, signal: Cancellation): Promise<T> {
     const { clock, workers } = this.#options
-    const asked = clock.monotonicMs()
+    const receivedMs = clock.monotonicMs()
     const priority = priorityOf(request, origin)
     const demand = { priority, signal, timeoutMs: request.timeoutMs, advice: adviceFor(request) }
     /** When the last attempt began to run; null if none has. */
     let entered = null as number | null
-    const queued = (): number => entered! - asked
+    const queued = (): number => entered! - receivedMs
     this.#active.inc()
     try {
       const response = await workers.queryMemory.run(demand, async (reservation) => {
-        const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - asked)
+        const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
         const leave =
           this.#slots.tryEnter(request.query, priority) ?? (await this.#slots.wait(request.query, priority, leftMs(), reservation))
         entered = clock.monotonicMs()
         const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
-        return this.#answered<T>(attempt, leave, reservation, origin?.span ?? null)
+        return this.#respond<T>(attempt, leave, reservation, origin?.span ?? null)
       })
       const queuedMs = queued()
       this.#prepared.observe(response.prepareMs)
@@ -335,7 +335,7 @@ export class QueryService {
       this.#samplesRead.inc(response.samples.read)
       if (request.form !== 'cost') this.#cost?.answered(response.samples)
       if (this.#options.log.isOn) this.#log(request, origin, null, { queuedMs, ...response }, response.samples)
-      if (origin?.span) traceQuery(origin.span, request.query, asked, clock.monotonicMs(), { queuedMs, ...response })
+      if (origin?.span) traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), { queuedMs, ...response })
       return response
     } catch (thrown) {
       if (entered !== null) this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
@@ -344,7 +344,8 @@ export class QueryService {
         const queuedMs = queued()
         const evalMs = clock.monotonicMs() - entered
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
-        if (origin?.span) traceQuery(origin.span, request.query, asked, clock.monotonicMs(), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 })
+        if (origin?.span)
+          traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 })
       }
       throw thrown
     } finally {
@@ -357,7 +358,7 @@ export class QueryService {
    * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot and its memory once it
    * has stopped.
    */
-  #answered<T extends FinalResponse>(request: QueryRequest, leave: () => void, reservation: Reservation, span: Span | null): Promise<T> {
+  #respond<T extends FinalResponse>(request: QueryRequest, leave: () => void, reservation: Reservation, span: Span | null): Promise<T> {
     return new Promise((resolve, reject) => {
       const canceled = (): void => reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       // After its deadline, the worker may be busy with other queries, and the caller must not wait for that

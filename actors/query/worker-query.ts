@@ -258,14 +258,14 @@ function* closing<T>(view: ReadView, steps: () => Steps<T>): Steps<T> {
 
 /**
  * @param view the query's view of the data; null if the query reads none.
- * @param asking returns the current request of a query that spans several.
+ * @param currentRequest returns the current request of a query that spans several.
  */
 function budgetOf(
   { samplesMax, seriesMax, samplesReadMax, timeoutMs }: LeavesRequest['request'],
   memory: MemoryAccount,
   view: ReadView | null,
   context: RequestContext,
-  asking = (): RequestContext => context,
+  currentRequest = (): RequestContext => context,
 ): Budget {
   const { monotonicMs } = context
   const freeze = (): void => view?.freeze()
@@ -276,8 +276,8 @@ function budgetOf(
     memory,
     deadlineMs: monotonicMs() + timeoutMs,
     nowMs: monotonicMs,
-    isCanceled: () => asking().cancelled(),
-    pause: () => asking().pause(freeze),
+    isCanceled: () => currentRequest().cancelled(),
+    pause: () => currentRequest().pause(freeze),
   })
 }
 
@@ -395,8 +395,8 @@ function labelTextBytes(value: QueryValue): number {
   return (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
 }
 
-function sampleCounts({ stats: asked, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {
-  const perStep = asked === 'all' && promql.perStepStats
+function sampleCounts({ stats: requested, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {
+  const perStep = requested === 'all' && promql.perStepStats
   return {
     total: stats.totalQueryableSamples,
     read: stats.samplesRead,

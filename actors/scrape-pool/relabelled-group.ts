@@ -32,7 +32,7 @@ export class RelabelledGroup {
     const problems: string[] = []
     for (const [index, found] of populateGroup(job.options, job.relabeling, group).entries()) {
       if ('problem' in found) problems.push(found.problem)
-      // Without any labels, the target's series could not be told apart from those of other targets
+      // Without any labels, the target's series could not be distinguished from those of other targets
       else if ('dropped' in found || found.target.labels.length === 0) dropped.push(index)
       else if (isShared) shared.push({ index, item: targetItem(job.options.jobName, found.target), target: found.target })
       else own.push(found.target)

@@ -63,7 +63,7 @@ type Round = {
 export class Feed {
   readonly #options: FeedOptions
   #next: number
-  /** The last record delivered. Its storage time tells it from another record with the same offset. */
+  /** The last record delivered. Its storage time distinguishes it from another record with the same offset. */
   #before: { offset: number; storedAt: string } | null = null
   #round: Round | null = null
   /** Grows with every `#begin`, so that steps of an earlier one notice that they are outdated. */

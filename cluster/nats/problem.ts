@@ -51,7 +51,7 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
   return problem('UNAVAILABLE', message === '' || message === 'undefined' ? 'the server closed the connection' : message)
 }
 
-/** Whether JetStream rejected a request for lack of storage: in the stream, on the servers' disks, or in the account. */
+/** Whether JetStream rejected a request for lack of storage: in the stream, on the NATS servers' disks, or in the account. */
 export const isFull = (description: string): boolean =>
   /maximum bytes|maximum messages|insufficient|resource limits exceeded/.test(description)
 

@@ -123,7 +123,7 @@ export class Streams {
         await clock.sleep(waitMs)
       }
     } catch (thrown) {
-      // A cluster also finds no peers for a stream if the servers are running but have no room.
+      // A cluster also finds no peers for a stream if the NATS servers are running but have no room.
       if (noPeers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
         throw new PromhiveError(
           'UNAVAILABLE',

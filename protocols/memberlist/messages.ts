@@ -1,4 +1,4 @@
-// Messages of HashiCorp's memberlist, with which Alertmanagers find each other, detect failed nodes and spread news.
+// Messages of HashiCorp's memberlist, with which Alertmanagers find each other, detect failed nodes and spread updates.
 //
 //   packet   [label] [checksum] message                       message  type <1b> · fields (MessagePack)
 //   compound 7 · count <1b> · lengths <2b each> · messages    user     8 · data

@@ -115,7 +115,7 @@ export abstract class WriteDecoder {
     return `series limit: new series were refused, because ${limitText(firstOverLimit.cause)}${series === '' ? '' : `; the first is ${series}`}`
   }
 
-  /** The labels for which the cache has this key, for messages; '' if they cannot be told from it. */
+  /** The labels for which the cache has this key, for messages; '' if they cannot be derived from it. */
   protected printKey(_key: Uint8Array): string {
     return ''
   }

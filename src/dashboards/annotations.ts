@@ -4,7 +4,7 @@ import type { AnnotationData } from '../../protocols/http/dashboards.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import type { SourceOf } from './sources.ts'
 
-/** Most annotations that are shown, because more could not be told apart. */
+/** Most annotations that are shown, because more could not be distinguished. */
 const annotationsMax = 20
 
 export const annotationsOf = (dashboard: Json, sourceOf: SourceOf): readonly AnnotationData[] =>

@@ -5,7 +5,7 @@
 export async function inParallel<T>(items: readonly T[], atOnce: number, work: (item: T) => Promise<unknown>): Promise<void> {
   let next = 0
   let failed = false
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (next < items.length && !failed) {
       try {
         await work(items[next++]!)
@@ -15,7 +15,7 @@ export async function inParallel<T>(items: readonly T[], atOnce: number, work: (
       }
     }
   }
-  const ended = await Promise.allSettled(Array.from({ length: Math.min(atOnce, items.length) }, lane))
+  const ended = await Promise.allSettled(Array.from({ length: Math.min(atOnce, items.length) }, worker))
   const broken = ended.find((one) => one.status === 'rejected')
   if (broken !== undefined) throw broken.reason
 }

@@ -56,7 +56,7 @@ export class Maintenance {
   /** Half uploaded blocks, and since when they have been seen. */
   #partialSinceMs: ReadonlyMap<string, number> = new Map()
   /** Problems that were already logged. */
-  #told: ReadonlySet<string> = new Set()
+  #reported: ReadonlySet<string> = new Set()
   /** Why the last piece of work failed; '': it did not. */
   trouble = ''
   done = 0
@@ -72,8 +72,8 @@ export class Maintenance {
     if (this.#options.compacts === 'off') return false
     const { clock, logger } = this.#deps
     const problems = [...this.problems(catalog, labels), ...overlaps(this.#readEntries(catalog, labels).map(({ block }) => block))]
-    for (const problem of problems) if (!this.#told.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
-    this.#told = new Set(problems)
+    for (const problem of problems) if (!this.#reported.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
+    this.#reported = new Set(problems)
     if (clock.monotonicMs() < this.#restsUntilMs || this.#otherCompactor(catalog, labels) !== null) return false
     try {
       this.trouble = ''

@@ -177,12 +177,12 @@ export class AlertmanagerConfigs {
     }
     entry.assets = assets
     if (why !== '') entry.state = 'rejected'
-    const news = why === '' ? '' : `${resource.generation} ${why}`
-    if (news !== '' && news !== entry.reported) {
+    const rejection = why === '' ? '' : `${resource.generation} ${why}`
+    if (rejection !== '' && rejection !== entry.reported) {
       this.#ports.log.warn({ kind, namespace, name, err: why }, 'Cannot use a resource of prometheus-operator')
       void reportRejected({ kind, ...resource }, why, this.#eventPorts)
     }
-    if (entry.state !== 'waiting') entry.reported = news
+    if (entry.state !== 'waiting') entry.reported = rejection
   }
 
   #collection<T>(

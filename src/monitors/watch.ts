@@ -405,9 +405,9 @@ export class Monitors {
     entry.assets = assets
     this.#updateBinding(id, entry)
     // a new event for each generation of the resource, because Kubernetes deletes events after an hour
-    const news = entry.state === 'rejected' ? `${resource.generation} ${entry.reason}` : ''
-    if (news !== '' && news !== entry.reported) this.#report(resource, entry.reason)
-    if (entry.state !== 'waiting') entry.reported = news
+    const rejection = entry.state === 'rejected' ? `${resource.generation} ${entry.reason}` : ''
+    if (rejection !== '' && rejection !== entry.reported) this.#report(resource, entry.reason)
+    if (entry.state !== 'waiting') entry.reported = rejection
     return entry.derived !== before
   }
 

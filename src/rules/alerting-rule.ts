@@ -44,7 +44,7 @@ export type Alert = {
    * this node has not evaluated the alert itself.
    */
   isAssumed?: boolean
-  /** Another node has told this one of the alert, with its times. */
+  /** Another node has shared the alert with this one, with its times. */
   isInherited?: boolean
   /**
    * Of a pending alert: the resolved one that it replaced.
@@ -53,7 +53,7 @@ export type Alert = {
   replaced?: Alert | undefined
 }
 
-/** A firing alert, as a node of a hive tells it to the others. */
+/** A firing alert, as a node of a hive shares it with the others. */
 export type SentAlert = Readonly<Pick<Alert, 'labels' | 'annotations' | 'value' | 'activeAtMs' | 'firedAtMs' | 'validUntilMs'>>
 
 /** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */

@@ -31,7 +31,7 @@ export type RuleEnvironment = Readonly<{
   selectLast: SelectLastFunction
   appender: Appender
   notify: NotifyFunction
-  /** In a hive: is told of the same alerts as `notify`. `rule` is the position in the group, and the name. */
+  /** In a hive: receives the same alerts as `notify`. `rule` is the position in the group, and the name. */
   onAlertsSent?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
   nowMs: () => number
   monotonicMs: () => number

@@ -300,12 +300,12 @@ export class LayoutScrape implements SeriesCache {
     after.clear()
     // Makes room for all entries that may follow, because growing a list of a million entries takes longer than a step
     const rest = this.#end - start
-    const news = Math.max(0, Math.ceil(rest / lineBytes) - (old.count - first))
-    if (news > copiedEntries) {
-      after.reserve(old.count + news, before.starts[first]! + rest)
-      batch.reserve(old.count - first + news)
+    const newLines = Math.max(0, Math.ceil(rest / lineBytes) - (old.count - first))
+    if (newLines > copiedEntries) {
+      after.reserve(old.count + newLines, before.starts[first]! + rest)
+      batch.reserve(old.count - first + newLines)
     }
-    scratch.fresh.reset(news)
+    scratch.fresh.reset(newLines)
     let indexed = false
     if (scratch.seen.length < old.count) scratch.seen = new Uint8Array(Math.max(old.count, scratch.seen.length * 2))
     const { seen } = scratch

@@ -17,7 +17,7 @@ export const unreachable = 'The server cannot be reached. It may be restarting: 
 export const isPassing = (thrown: unknown): boolean => thrown instanceof ApiFailure && ['unreachable', 'starting'].includes(thrown.kind)
 export const againMs = 3_000
 
-export type Answer<T> = Readonly<{ data: T; warnings: readonly string[]; infos: readonly string[]; tookMs: number }>
+export type ApiResponse<T> = Readonly<{ data: T; warnings: readonly string[]; infos: readonly string[]; tookMs: number }>
 
 type Envelope<T> = { status: string; data: T; errorType?: string; error?: string; warnings?: string[]; infos?: string[] }
 
@@ -32,7 +32,7 @@ export function formOf(parameters: Parameters): URLSearchParams {
 }
 
 /** Throws ApiFailure with the error message of the server or, if there is none, with a description. */
-export async function ask<T>(path: string, parameters: Parameters = {}, signal?: AbortSignal): Promise<Answer<T>> {
+export async function callApi<T>(path: string, parameters: Parameters = {}, signal?: AbortSignal): Promise<ApiResponse<T>> {
   const startMs = performance.now()
   const form = formOf(parameters).toString()
   // Long queries do not fit into a URL
@@ -46,28 +46,28 @@ export async function ask<T>(path: string, parameters: Parameters = {}, signal?:
     throw new ApiFailure('unreachable', unreachable)
   }
   heardTime(response.headers.get('date'))
-  const answered = await read<Envelope<T>>(response, signal)
+  const parsed = await read<Envelope<T>>(response, signal)
   const tookMs = performance.now() - startMs
-  // An Alertmanager answers with the data itself, without a status
-  if (typeof answered !== 'object' || answered === null || !['success', 'error'].includes(answered.status)) {
-    if (response.ok) return { data: answered as T, warnings: [], infos: [], tookMs }
-    throw new ApiFailure('error', wordsOf(answered))
+  // An Alertmanager responds with the data itself, without a status
+  if (typeof parsed !== 'object' || parsed === null || !['success', 'error'].includes(parsed.status)) {
+    if (response.ok) return { data: parsed as T, warnings: [], infos: [], tookMs }
+    throw new ApiFailure('error', wordsOf(parsed))
   }
-  if (answered.status !== 'success')
-    throw new ApiFailure(answered.errorType ?? 'error', answered.error ?? `The server answers ${response.status}.`)
-  return { data: answered.data, warnings: answered.warnings ?? [], infos: answered.infos ?? [], tookMs }
+  if (parsed.status !== 'success')
+    throw new ApiFailure(parsed.errorType ?? 'error', parsed.error ?? `The server answers ${response.status}.`)
+  return { data: parsed.data, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
 }
 
-/** Asks the server to change something. The result is '' if the answer is empty. */
-export async function tell<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
+/** Asks the server to change something. The result is '' if the response is empty. */
+export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
   const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
   const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(() => {
     throw new ApiFailure('unreachable', 'The server cannot be reached: nothing was changed. Try again.')
   })
-  // The answer to ending a silence is empty, too
-  const answered = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)
-  if (!response.ok) throw new ApiFailure('error', wordsOf(answered))
-  return answered
+  // The response to ending a silence is empty, too
+  const parsed = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)
+  if (!response.ok) throw new ApiFailure('error', wordsOf(parsed))
+  return parsed
 }
 
 /**
@@ -88,11 +88,11 @@ export async function exchange(
 }
 
 /** The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another name for the text. */
-function wordsOf(answered: unknown): string {
-  if (typeof answered === 'string') return answered
-  const { message, error } = answered as { message?: unknown; error?: unknown }
+function wordsOf(parsed: unknown): string {
+  if (typeof parsed === 'string') return parsed
+  const { message, error } = parsed as { message?: unknown; error?: unknown }
   if (typeof error === 'string') return error
-  return typeof message === 'string' ? message : JSON.stringify(answered)
+  return typeof message === 'string' ? message : JSON.stringify(parsed)
 }
 
 /**

@@ -1,7 +1,7 @@
-// Flags of the server, which tell the parts that it has. They are requested once.
+// Flags of the server, which show which parts it has. They are requested once.
 import { useEffect, useState } from 'preact/hooks'
 import { serves } from './address.ts'
-import { againMs, ask, isPassing } from './api.ts'
+import { againMs, callApi, isPassing } from './api.ts'
 import { caller, may } from './caller.ts'
 
 export type Flags = Readonly<Record<string, string>>
@@ -11,7 +11,7 @@ let asked: Promise<Flags> | null = null
 async function flags(): Promise<Flags> {
   for (;;) {
     try {
-      return (await ask<Flags>('api/v1/status/flags')).data
+      return (await callApi<Flags>('api/v1/status/flags')).data
     } catch (thrown) {
       if (!isPassing(thrown)) return {}
       await new Promise((resolve) => setTimeout(resolve, againMs))

@@ -1,8 +1,8 @@
 // Loads the data of a page, and refreshes it while the page is visible. After an error, the previous data stays.
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import { againMs, ask, formOf, isPassing, unreachable, type Answer, type Parameters } from './api.ts'
+import { againMs, callApi, formOf, isPassing, unreachable, type ApiResponse, type Parameters } from './api.ts'
 
-export type Loaded<T> = Readonly<{ answer: Answer<T> | null; problem: string; isLoading: boolean; again: () => void }>
+export type Loaded<T> = Readonly<{ answer: ApiResponse<T> | null; problem: string; isLoading: boolean; again: () => void }>
 
 /** Whether the page is not visible, or text is selected that a refresh would remove. */
 const isBadMoment = (): boolean => document.hidden || document.getSelection()?.isCollapsed === false
@@ -22,7 +22,7 @@ const unansweredMax = 3
 
 /** @param path '' if there is nothing to request yet. @param everyMs 0: loads only once. */
 export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0): Loaded<T> {
-  const [answer, setAnswer] = useState<Answer<T> | null>(null)
+  const [answer, setAnswer] = useState<ApiResponse<T> | null>(null)
   const [problem, setProblem] = useState('')
   const [isLoading, setLoading] = useState(true)
   const under = useRef<AbortController | null>(null)
@@ -37,7 +37,7 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
       const own = new AbortController()
       under.current = own
       setLoading(true)
-      ask<T>(path, parameters, own.signal).then(
+      callApi<T>(path, parameters, own.signal).then(
         async (next) => {
           unanswered.current = 0
           if (isRefresh) await goodMoment(own.signal)

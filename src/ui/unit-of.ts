@@ -20,7 +20,7 @@ const words: Readonly<Record<string, string>> = {
   watts: 'watt',
   hertz: 'hertz',
 }
-/** Units for rates. Seconds per second are a plain number, such as the number of busy processors. */
+/** Units for rates. Seconds per second are a plain number, such as the number of busy CPUs. */
 const rates: Readonly<Record<string, string>> = { bytes: 'binBps', joule: 'watt', '': 'count:/s' }
 const comparisons = /^(==|!=|>=|<=|>|<)/
 /** Functions whose result is a count, whatever their argument is. */

@@ -1,7 +1,7 @@
 // Finds the unit for a graph. The server parses its expressions.
 import { useEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../protocols/http/query-parts.ts'
-import { ask } from './api.ts'
+import { callApi } from './api.ts'
 import { loadUnits } from './values.ts'
 
 /** Units by expression, because many alerts have the same expression. */
@@ -13,7 +13,7 @@ function unitOfQuery(query: string): Promise<string> {
   if (before !== undefined) return before
   const find = async (): Promise<string> => {
     const [{ data }, { unitOf }] = await Promise.all([
-      ask<QueryParts>('api/promhive/query_parts', { query }),
+      callApi<QueryParts>('api/promhive/query_parts', { query }),
       import('./unit-of.ts'),
       loadUnits(),
     ])

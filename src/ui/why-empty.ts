@@ -1,5 +1,5 @@
 // Explains why an expression has no result: finds the first selector without series, and the matcher that excludes everything.
-import { ask } from './api.ts'
+import { callApi } from './api.ts'
 import type { QueryPart, QueryParts } from '../../protocols/http/query-parts.ts'
 import { clockText, quoted, shortNumber } from './text.ts'
 
@@ -10,7 +10,7 @@ type Node = Readonly<{ type?: string; name?: string; matchers?: readonly Matcher
 /** @param timeMs end of the time range of the query. */
 export async function whyEmpty(expr: string, timeMs: number, signal: AbortSignal): Promise<string> {
   try {
-    const { data: tree } = await ask<Node>('api/v1/parse_query', { query: expr }, signal)
+    const { data: tree } = await callApi<Node>('api/v1/parse_query', { query: expr }, signal)
     const selectors = selectorsOf(tree)
     for (const matchers of selectors) {
       if ((await countOf(matchers, signal)) > 0) continue
@@ -28,7 +28,7 @@ export async function whyEmpty(expr: string, timeMs: number, signal: AbortSignal
       if (last !== null && timeMs - last > lookbackMs) return `The last sample of ${shown(matchers)} was at ${clockText(last, timeMs)}.`
     }
     if (selectors.length === 0) return ''
-    const { data: parts } = await ask<QueryParts>('api/promhive/query_parts', { query: expr }, signal)
+    const { data: parts } = await callApi<QueryParts>('api/promhive/query_parts', { query: expr }, signal)
     return await whoLeavesNothing(parts.whole, String(timeMs / 1000), signal)
   } catch {
     return ''
@@ -40,7 +40,7 @@ const comparisons = /^(==|!=|>=|<=|>|<) /
 /** For the case that all selectors have samples: finds the innermost part of the expression without a result. */
 async function whoLeavesNothing(part: QueryPart, time: string, signal: AbortSignal): Promise<string> {
   const numberOf = async (query: string): Promise<number | null> => {
-    const { data } = await ask<Vector>('api/v1/query', { query, time }, signal)
+    const { data } = await callApi<Vector>('api/v1/query', { query, time }, signal)
     return data.result[0] === undefined ? null : Number(data.result[0].value[1])
   }
   const inputs = part.parts.filter(({ type }) => type === 'vector' || type === 'matrix')
@@ -67,7 +67,7 @@ const lookbackMs = 5 * 60_000
 /** Time of the last sample within the day before; null if there is none. */
 async function lastSampleOf(matchers: readonly Matcher[], timeMs: number, signal: AbortSignal): Promise<number | null> {
   const query = `max(max_over_time(timestamp(${textOf(matchers)})[1d:4m]))`
-  const { data } = await ask<Vector>('api/v1/query', { query, time: String(timeMs / 1000) }, signal)
+  const { data } = await callApi<Vector>('api/v1/query', { query, time: String(timeMs / 1000) }, signal)
   const found = data.result[0]
   return found === undefined ? null : Number(found.value[1]) * 1000
 }
@@ -101,7 +101,7 @@ function shown(matchers: readonly Matcher[]): string {
 async function similarNames(matchers: readonly Matcher[], signal: AbortSignal): Promise<string> {
   const name = matchers.find((one) => one.name === '__name__' && one.type === '=')?.value
   if (name === undefined) return ''
-  const { data } = await ask<readonly string[]>('api/v1/label/__name__/values', {}, signal)
+  const { data } = await callApi<readonly string[]>('api/v1/label/__name__/values', {}, signal)
   const most = Math.ceil(name.length / 6)
   const near = data
     .filter((one) => one !== name && Math.abs(one.length - name.length) <= most)
@@ -135,13 +135,13 @@ function fitsEmpty({ type, value }: Matcher): boolean {
 async function countOf(matchers: readonly Matcher[], signal: AbortSignal): Promise<number> {
   // The server refuses selectors that match everything
   if (matchers.every(fitsEmpty)) return 0
-  const { data } = await ask<readonly unknown[]>('api/v1/series', { 'match[]': textOf(matchers), limit: '1' }, signal)
+  const { data } = await callApi<readonly unknown[]>('api/v1/series', { 'match[]': textOf(matchers), limit: '1' }, signal)
   return data.length
 }
 
 async function valuesOf(name: string, matchers: readonly Matcher[], signal: AbortSignal): Promise<string> {
   if (!/^[a-zA-Z_]\w*$/.test(name)) return ''
-  const { data } = await ask<readonly string[]>(`api/v1/label/${name}/values`, { 'match[]': textOf(matchers), limit: '6' }, signal)
+  const { data } = await callApi<readonly string[]>(`api/v1/label/${name}/values`, { 'match[]': textOf(matchers), limit: '6' }, signal)
   if (data.length === 0) return `They have no label ${name}.`
   return `They have ${name} ${data.slice(0, 5).map((value) => JSON.stringify(value)).join(', ')}${data.length > 5 ? ' and others' : ''}.` // prettier-ignore
 }

@@ -68,7 +68,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     })
     page = await browser.newPage({ viewport: { width: 320, height: 700 } })
     page.setDefaultTimeout(20_000)
-    // violations of the policy are told on the console, too
+    // violations of the policy are reported on the console, too
     page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))
     page.on('pageerror', (error) => complaints.push(String(error)))
     await until('its alerts', async () => ((await (await fetch(`${alertmanager}/api/v2/alerts`)).json()) as unknown[]).length === 2, 60_000)
@@ -153,8 +153,8 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['explore', 'metrics'],
       ['explore?metric=hostile', 'avg (hostile)'],
       ['alerts', 'firing'],
-      ['alert?alertname=Hostile', 'Who was told'],
-      ['notifications', 'Why was somebody told'],
+      ['alert?alertname=Hostile', 'Who was notified'],
+      ['notifications', 'Why was somebody notified'],
       ['silences', 'No silences'],
       ['rules', 'every 1 s'],
       ['draft?expr=hostile>7&for=0s&last=5m', 'It would have fired once'],
@@ -183,7 +183,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.evaluate(axe)
     await inspect('pushgateway')
     await checkPages(alertmanager, [
-      ['notifications', 'Why was somebody told'],
+      ['notifications', 'Why was somebody notified'],
       ['notifications?view=history', 'knows already'],
       ['notifications?view=route&labels=a%3Db', 'every alert'],
       ['silences', 'No silences'],
@@ -348,7 +348,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByText('dropped here').waitFor()
   })
 
-  it('tells the story of an alert: what it measured, who was told, and how often it fired', async () => {
+  it('tells the story of an alert: what it measured, who was notified, and how often it fired', async () => {
     await page.goto(`${server.url}/alerts`)
     await page.getByRole('link', { name: '2 firing alerts' }).click()
     await page.waitForURL(/alerts\?state=firing$/)

@@ -88,7 +88,7 @@ const reasons: Readonly<Partial<Record<NotificationReason, string>>> = {
 
 export type SentNotification = Readonly<{
   group: AlertGroup
-  /** Tells this group from later ones of the same key. */
+  /** Distinguishes this group from later ones of the same key. */
   groupId: string
   /** Alerts in the notification. */
   alerts: readonly Alert[]

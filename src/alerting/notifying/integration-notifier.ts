@@ -1,9 +1,9 @@
 // Notifies one integration of a group. Before each attempt, the alerts are compared with the notification log again, because another peer
 // may have sent the notification.
 //
-//   news? ─▶ gate of the receiver ─▶ send ─▶ notification log
-//     ▲                               │ failed, and it may pass
-//     └─── wait, longer each time ────┘
+//   changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
+//     ▲                                  │ failed, and it may pass
+//     └─── wait, longer each time ───────┘
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'

@@ -1,9 +1,9 @@
 // Notifies the receivers of a group that is due.
 //
-//   settled? ─▶ look at the alerts ─▶ wait for this peer's turn ─▶ look again ─▶ each integration: news? ─▶ send, and again ─▶ notification log
+//   settled? ─▶ look at the alerts ─▶ wait for this peer's turn ─▶ look again ─▶ each integration: changed? ─▶ send, and again ─▶ notification log
 //
 // The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for
-// the next flush, at which the first peer notifies first again. So a receiver is notified only if both snapshots have news for it.
+// the next flush, at which the first peer notifies first again. So a receiver is notified only if both snapshots have changes for it.
 import { messageOf } from '../../base/errors.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../events/event-data.ts'
@@ -72,7 +72,8 @@ export class Pipeline {
   }
 
   /**
-   * Notifies each receiver if there is news for it. Never rejects. Resolved alerts leave the group once all receivers have been notified.
+   * Notifies each receiver for which the group has changed. Never rejects.
+   * Resolved alerts leave the group once all receivers have been notified.
    */
   async flush(group: AlertGroup): Promise<void> {
     try {

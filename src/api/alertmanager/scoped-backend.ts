@@ -111,7 +111,7 @@ function scopedSilences(silences: AlertmanagerBackend['silences'], scope: Scope)
   }
 }
 
-/** Whether all labels that pass the set also pass `wanted`, as far as this can be told from the texts. */
+/** Whether all labels that pass the set also pass `wanted`, as far as their texts show. */
 function demands(set: readonly Matcher[], wanted: Matcher): boolean {
   const compiled = compileMatcher(wanted)
   const isAsStrict = (one: Matcher): boolean =>

@@ -1,4 +1,4 @@
-// `explain`: tells why somebody was notified, or why not. Uses /api/promhive/decisions, which only Promhive's Alertmanager has.
+// `explain`: shows why somebody was notified, or why not. Uses /api/promhive/decisions, which only Promhive's Alertmanager has.
 import type { DecisionResponse, DecisionsResponse } from '../../../protocols/http/decision-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, labelPairs } from '../../model/labels.ts'

@@ -17,9 +17,9 @@ const version = '24.21.0'
  */
 export function nodeFor(root) {
   if (isNewEnough(process.versions.node)) return process.execPath
-  const tell = `Promhive needs Node ${oldestNode} or newer, and this is ${process.version}.`
+  const problem = `Promhive needs Node ${oldestNode} or newer, and this is ${process.version}.`
   if (!hasNodePackage() || process.platform === 'win32') {
-    console.error(`${tell} npm has none for this machine: install it from https://nodejs.org, and then run npm ci again.`)
+    console.error(`${problem} npm has none for this machine: install it from https://nodejs.org, and then run npm ci again.`)
     return null
   }
   // npm removes packages that it did not install itself, unless their names begin with a dot
@@ -27,7 +27,7 @@ export function nodeFor(root) {
   const name = `node-linux-${process.arch}`
   const program = join(home, 'node_modules', name, 'bin/node')
   if (!existsSync(program)) {
-    console.error(`${tell} Node ${version} is being installed in ${home}.`)
+    console.error(`${problem} Node ${version} is being installed in ${home}.`)
     mkdirSync(home, { recursive: true })
     const flags = ['--no-save', '--no-package-lock', '--no-audit', '--no-fund', '--prefix', home]
     const { status } = spawnSync('npm', ['install', ...flags, `${name}@${version}`], {
@@ -36,7 +36,7 @@ export function nodeFor(root) {
       stdio: ['ignore', 'inherit', 'inherit'],
     })
     if (status !== 0 || !existsSync(program)) {
-      console.error(`${tell} Node ${version} cannot be installed: install it from https://nodejs.org, and then run npm ci again.`)
+      console.error(`${problem} Node ${version} cannot be installed: install it from https://nodejs.org, and then run npm ci again.`)
       return null
     }
   }

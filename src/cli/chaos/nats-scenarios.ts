@@ -61,8 +61,8 @@ export const natsScenarios: readonly Scenario[] = [
       ['n3', 's3', 'a2'],
       ['n1', 'n2', 's1', 's2', 'a1'],
     ],
-    // Each side notifies of the failed host. The small side lacks samples: its Alertmanager gets no news and resolves an alert, which then
-    // fires again. Evaluations wait for the missing node, and take longer than their interval
+    // Each side notifies of the failed host. The small side lacks samples: its Alertmanager gets no updates and resolves an alert, which
+    // then fires again. Evaluations wait for the missing node, and take longer than their interval
     limits: { doublePages: 2, ruleSlotsMissed: 2 },
   }),
   split('nats-split', 'two nodes, a nats-server and an Alertmanager are cut off from the other four', {

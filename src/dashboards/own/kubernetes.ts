@@ -62,7 +62,7 @@ export const cluster = dashboard({
           { worse: [1, 1] },
         ),
         stat('Pods', { pods: 'sum(kube_pod_status_phase{phase="Running"})' }),
-        gauge('Processor', { used: share(`sum(${rate('container_cpu_usage_seconds_total', real)})`, 'cpu') }, [0.75, 0.9]),
+        gauge('CPU', { used: share(`sum(${rate('container_cpu_usage_seconds_total', real)})`, 'cpu') }, [0.75, 0.9]),
         gauge('Memory', { used: share(`sum(container_memory_working_set_bytes{${real}})`, 'memory') }, [0.75, 0.9]),
         gauge(
           'Memory that is promised',
@@ -74,7 +74,7 @@ export const cluster = dashboard({
     {
       title: 'By namespace',
       panels: [
-        stack('Processor', 'short', { '{{namespace}}': cpu('namespace!=""', 'namespace') }),
+        stack('CPU', 'short', { '{{namespace}}': cpu('namespace!=""', 'namespace') }),
         stack('Memory', 'bytes', { '{{namespace}}': memory('namespace!=""', 'namespace') }),
         graph('Received', 'Bps', {
           '{{namespace}}': `sum by (namespace) (${rate('container_network_receive_bytes_total', 'namespace!=""')})`,
@@ -119,7 +119,7 @@ export const namespace = dashboard({
     {
       title: 'By pod',
       panels: [
-        stack('Processor', 'short', { '{{pod}}': cpu(inNamespace, 'pod') }),
+        stack('CPU', 'short', { '{{pod}}': cpu(inNamespace, 'pod') }),
         stack('Memory', 'bytes', { '{{pod}}': memory(inNamespace, 'pod') }),
         graph('Used of the memory that was asked for', 'percentunit', {
           '{{pod}}': `${memory(inNamespace, 'pod')} / sum by (pod) (kube_pod_container_resource_requests{${inNamespace}, resource="memory"})`,
@@ -128,7 +128,7 @@ export const namespace = dashboard({
           ...graph('Held back by their limit', 'percentunit', {
             '{{pod}}': `sum by (pod) (${rate('container_cpu_cfs_throttled_periods_total', inNamespace)}) / sum by (pod) (${rate('container_cpu_cfs_periods_total', inNamespace)})`,
           }),
-          description: 'Share of the periods in which a container had used up its processor time.',
+          description: 'Share of the periods in which a container had used up its CPU time.',
         },
       ],
     },
@@ -151,7 +151,7 @@ export const pod = dashboard({
     {
       title: 'By container',
       panels: [
-        graph('Processor', 'short', {
+        graph('CPU', 'short', {
           '{{container}}': cpu(of, 'container'),
           '{{container}} limit': `sum by (container) (kube_pod_container_resource_limits{${of}, resource="cpu"})`,
         }),

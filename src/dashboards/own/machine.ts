@@ -9,7 +9,7 @@ const used = `1 - node_filesystem_avail_bytes{${systems}} / node_filesystem_size
 const busy = `1 - avg(rate(node_cpu_seconds_total{${of}, mode="idle"}[$__rate_interval]))`
 const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal_bytes{${of}}`
 
-const processors = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
+const cpus = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
 const rate = (metric: string, matchers = of): string => `rate(${metric}{${matchers}}[$__rate_interval])`
 const tall = { height: 5 }
 
@@ -23,11 +23,11 @@ export const machine = dashboard({
     {
       title: 'Now',
       panels: [
-        gauge('Processor', { busy }, [0.8, 0.95], tall),
+        gauge('CPU', { busy }, [0.8, 0.95], tall),
         gauge('Memory', { used: memory }, [0.8, 0.92], tall),
         gauge('Fullest disk', { full: `max(${used})` }, [0.8, 0.9], tall),
-        stat('Load per processor', { load: `node_load5{${of}} / ${processors}` }, { ...tall, worse: [1, 3] }),
-        stat('Running for', { uptime: `time() - node_boot_time_seconds{${of}}` }, { ...tall, unit: 's' }),
+        stat('Load per CPU', { load: `node_load5{${of}} / ${cpus}` }, { ...tall, worse: [1, 3] }),
+        stat('Uptime', { uptime: `time() - node_boot_time_seconds{${of}}` }, { ...tall, unit: 's' }),
         {
           ...stat('Disk full in', {
             left: `min(node_filesystem_avail_bytes{${systems}} / (deriv(node_filesystem_avail_bytes{${systems}}[6h]) < 0) * -1)`,
@@ -40,10 +40,10 @@ export const machine = dashboard({
       ],
     },
     {
-      title: 'Processor and memory',
+      title: 'CPU and memory',
       panels: [
-        stack('Processor time by use', 'percentunit', {
-          '{{mode}}': `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, mode!="idle"`)}) / ${processors}`,
+        stack('CPU time by use', 'percentunit', {
+          '{{mode}}': `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, mode!="idle"`)}) / ${cpus}`,
         }),
         stack('Memory by use', 'bytes', {
           used: `node_memory_MemTotal_bytes{${of}} - node_memory_MemFree_bytes{${of}} - node_memory_Buffers_bytes{${of}} - node_memory_Cached_bytes{${of}}`,
@@ -52,8 +52,8 @@ export const machine = dashboard({
         }),
         graph('Load', 'short', { '1 min': `node_load1{${of}}`, '5 min': `node_load5{${of}}`, '15 min': `node_load15{${of}}` }),
         {
-          ...graph('Waiting for processor, memory and disk', 'percentunit', {
-            processor: rate('node_pressure_cpu_waiting_seconds_total'),
+          ...graph('Waiting for CPU, memory and disk', 'percentunit', {
+            CPU: rate('node_pressure_cpu_waiting_seconds_total'),
             memory: rate('node_pressure_memory_waiting_seconds_total'),
             disk: rate('node_pressure_io_waiting_seconds_total'),
           }),

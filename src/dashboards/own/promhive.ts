@@ -14,7 +14,7 @@ const halfAndMost = (metric: string): Readonly<Record<string, string>> => ({
 export const promhive = dashboard({
   uid: 'promhive-self',
   title: 'Promhive',
-  description: 'What Promhive takes in, keeps, answers and tells, from its own metrics.',
+  description: 'What Promhive ingests, stores, queries and sends, from its own metrics.',
   tags: ['prometheus'],
   variables: [{ name: 'instance', label: 'Server', query: 'label_values(prometheus_build_info, instance)', isMulti: true }],
   rows: [

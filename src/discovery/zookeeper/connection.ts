@@ -87,7 +87,7 @@ export class ZookeeperConnection {
     if (grantedMs === 0) throw new PromhiveError('UNAVAILABLE', 'no session was granted')
     this.#silenceMs = grantedMs
     this.#heardMs = this.#clock.monotonicMs()
-    this.#beat()
+    this.#schedulePing()
     void this.#listen()
   }
 
@@ -180,8 +180,8 @@ export class ZookeeperConnection {
     }
   }
 
-  /** Sends three pings per session timeout, and ends the connection if the server is silent for that long. */
-  #beat(): void {
+  /** Sends three pings per session timeout, and ends the connection if the server is unresponsive for that long. */
+  #schedulePing(): void {
     this.#heartbeat = this.#clock.after(this.#silenceMs / 3, () => {
       if (this.#clock.monotonicMs() - this.#heardMs >= this.#silenceMs)
         return this.#fail(this.#failed(new PromhiveError('UNAVAILABLE', 'no answer')))
@@ -189,7 +189,7 @@ export class ZookeeperConnection {
       ping.u32be(pingNumber)
       ping.u32be(operations.ping)
       this.#stream.write(framed(ping)).catch((thrown: unknown) => this.#fail(this.#failed(thrown)))
-      this.#beat()
+      this.#schedulePing()
     })
   }
 

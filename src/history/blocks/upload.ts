@@ -10,7 +10,7 @@ import { uploadOf, type Bucket, type UploadSource } from '../buckets/bucket.ts'
 export type UploadedAs = Readonly<{
   /** The external labels. */
   labels: Labels
-  /** Which program wrote the block: Thanos tells blocks of a sidecar from those of its compactor. */
+  /** Which program wrote the block: Thanos distinguishes blocks of a sidecar from those of its compactor. */
   source: 'sidecar' | 'compactor'
   resolutionMs: number
   nowMs: number

@@ -139,7 +139,7 @@ export class OciBucket implements Bucket {
     return this.#client.request(requestTo(url, query, all, asked))
   }
 
-  /** Buckets are in the namespace of their tenancy, which the service tells. */
+  /** Buckets are in the namespace of their tenancy, which the service reports. */
   async #bucketUrl(): Promise<string> {
     if (this.#url === null) {
       const region = this.#region || (await this.#login.region(this.#logins))

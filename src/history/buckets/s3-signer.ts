@@ -94,7 +94,7 @@ export class S3Signer {
     this.url = this.url.replace(awsEndpoint, `s3.${this.#options.dualStack ? 'dualstack.' : ''}${region}.${awsDomain(region)}`)
   }
 
-  /** Requests the bucket's region, which services tell to a request that is signed for the default one. */
+  /** Requests the bucket's region, which services name in the response to a request that is signed for the default one. */
   async #locate(): Promise<string> {
     const request = { method: 'GET', key: '' } as const
     const headers = await this.sign({ ...request, url: `${this.url}?location=`, headers: {}, body: undefined }, defaultRegion)

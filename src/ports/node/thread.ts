@@ -12,7 +12,7 @@ export async function run(start: WorkerStart, setup: Promise<unknown>, load: (ur
   const program = (await load(start.module)) as { worker?: (...args: Parameters<WorkerEntry['inline']>) => void | Promise<void> }
   if (program.worker === undefined) throw new Error(`BUG: ${start.module} exports no function "worker"`)
   await program.worker(portOf(start.port), await setup)
-  const tell = (notice: WorkerNotice): void => parentPort!.postMessage(notice)
+  const notify = (notice: WorkerNotice): void => parentPort!.postMessage(notice)
 
   // The inspector is loaded with the first profile
   let profiler: Promise<ThreadProfiler> | null = null
@@ -21,9 +21,9 @@ export async function run(start: WorkerStart, setup: Promise<unknown>, load: (ur
     profiler
       .then((mine) => mine.do(order))
       .then(
-        (response) => tell({ kind: 'profile', id, answer: response }),
-        (thrown: unknown) => tell({ kind: 'no profile', id, why: messageOf(thrown) }),
+        (response) => notify({ kind: 'profile', id, answer: response }),
+        (thrown: unknown) => notify({ kind: 'no profile', id, why: messageOf(thrown) }),
       )
   })
-  tell({ kind: 'ready' })
+  notify({ kind: 'ready' })
 }

@@ -327,7 +327,7 @@ async function judgeLateEnds(world: HiveWorld, { calls }: Workload, { outages, e
   if (untold().length === 0) return
   await world.clock.advance(validMs + 2 * evaluationMs)
   for (const { host, toMs } of untold())
-    report(`${host} is back since ${toMs / 1000}, and the pager was not told of it until ${world.clock.monotonicMs() / 1000}`)
+    report(`${host} is back since ${toMs / 1000}, and the pager was not notified of it until ${world.clock.monotonicMs() / 1000}`)
 }
 
 /** Checks that people are notified of lasting alerts and of their end; soon, and once, if no fault prevents this. */
@@ -336,7 +336,7 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
   for (const { host, fromMs, toMs } of outages) {
     const own = calls.filter(({ instance }) => instance === host)
     const last = own.filter(({ isSure }) => isSure).at(-1)?.status ?? 'nothing'
-    if (toMs > endMs && last !== 'firing') report(`${host} is down since ${fromMs / 1000}, and the pager was last told: ${last}`, fromMs)
+    if (toMs > endMs && last !== 'firing') report(`${host} is down since ${fromMs / 1000}, and the last notification was: ${last}`, fromMs)
     // If another node takes over the rule at this moment, Alertmanagers wait until the last report has expired
     const isLate =
       (toMs + validMs + takeoverMs > endMs && disturbances(plan, toMs - takeoverMs, toMs + takeoverMs) > 0) ||
@@ -347,8 +347,9 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
           atMs + forMs + takeoverMs > toMs &&
           atMs + forMs + takeoverMs + 2 * evaluationMs + validMs > endMs,
       )
-    // The pager is told of the end only if it has confirmed the beginning
-    if (toMs <= endMs && !isLate && last === 'firing') report(`${host} is back since ${toMs / 1000}, and the pager was last told: ${last}`)
+    // The pager is notified of the end only if it has confirmed the beginning
+    if (toMs <= endMs && !isLate && last === 'firing')
+      report(`${host} is back since ${toMs / 1000}, and the last notification was: ${last}`)
     // While NATS is down, alerts work, so this is not in the way
     const inTheWay = faults.filter(
       ({ kind, atMs, forMs }) => kind !== 'NATS is away' && atMs < fromMs + notifiedMs && atMs + forMs + takeoverMs > fromMs,
@@ -356,13 +357,13 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
     const firstMs = own.find(({ status }) => status === 'firing')?.atMs ?? Infinity
     if (inTheWay.length === 0 && toMs > fromMs + notifiedMs && firstMs > fromMs + notifiedMs)
       report(
-        `${host} is down since ${fromMs / 1000}, and the pager was told ${firstMs < Infinity ? `at ${firstMs / 1000}` : 'nothing'}`,
+        `${host} is down since ${fromMs / 1000}, and the pager was ${firstMs < Infinity ? `notified at ${firstMs / 1000}` : 'not notified'}`,
         fromMs,
       )
     if (!faults.every(({ kind }) => maintenanceKinds.includes(kind))) continue
     const statuses = own.map(({ status }) => status).join()
     const wanted = toMs > endMs ? 'firing' : 'firing,resolved'
-    if (statuses !== wanted) report(`the pager was told of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)
+    if (statuses !== wanted) report(`the pager was notified of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)
   }
 }
 

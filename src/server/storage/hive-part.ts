@@ -16,7 +16,7 @@ export interface HivePart extends OtherReplicas {
   /** The number of shards now, and before any split. */
   readonly shards: number
   readonly firstShards: number
-  /** Resolves once the hive has been told to split. Older releases cannot read the data directory from then on. */
+  /** Resolves once the split has been requested. Older releases cannot read the data directory from then on. */
   readonly whenSplit: Promise<void>
   /** The shards of which this node has replicas. */
   readonly held: readonly ShardId[]

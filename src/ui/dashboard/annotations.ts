@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
-import { ask } from '../api.ts'
+import { callApi } from '../api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'
@@ -64,7 +64,7 @@ export function useAnnotations(
     void Promise.all(
       questions.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
-          const { data } = await ask<SeriesData>('api/v1/query_range', parameters, own.signal)
+          const { data } = await callApi<SeriesData>('api/v1/query_range', parameters, own.signal)
           const words = { ...annotation, title: readable(annotation.title, scope), text: readable(annotation.text, scope) }
           return { annotation, marks: marksOf(words, data.result, stepMs).slice(0, marksMax), problem: '' }
         } catch (thrown) {

@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
-import { ask } from '../api.ts'
+import { callApi } from '../api.ts'
 import { levelOf, rankOf } from '../severity.ts'
 import type { LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
@@ -23,7 +23,7 @@ export function usePageMarks(shown: Shown, isOn: boolean): PageMarks {
     if (!isOn) return setMarks([])
     const own = new AbortController()
     const over = (query: string): Promise<SeriesData['result']> =>
-      ask<SeriesData>(
+      callApi<SeriesData>(
         'api/v1/query_range',
         { query, start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000), limit: '500' },
         own.signal,
@@ -96,7 +96,7 @@ const placeLabels = ['job', 'instance', 'namespace', 'cluster'] as const
 
 export type PanelMarks = Readonly<{
   marks: readonly Mark[]
-  /** There are too many to be told apart: only their number is shown. */ count: number
+  /** There are too many to distinguish: only their number is shown. */ count: number
 }>
 
 /** The marks for the jobs, instances, namespaces and clusters in the expressions of a panel. */

@@ -1,5 +1,5 @@
 // Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more are cancelled.
-import { ask, type Parameters } from '../api.ts'
+import { callApi, type Parameters } from '../api.ts'
 import type { Ask } from './queries.ts'
 import type { QueryData } from '../../../protocols/http/prometheus-responses.ts'
 
@@ -69,7 +69,7 @@ function begin(key: string, path: string, parameters: Parameters): Request {
   promise.catch(() => {})
   const start = (): void => {
     running++
-    ask<QueryData>(path, parameters, own.signal)
+    callApi<QueryData>(path, parameters, own.signal)
       .then(({ data, warnings }) => resolve({ data, warnings }), reject)
       .finally(() => {
         running--

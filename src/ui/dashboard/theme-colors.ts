@@ -28,9 +28,9 @@ function first(): PageColors {
 export function usePageColors(): PageColors {
   const [colors, setColors] = useState(first)
   useEffect(() => {
-    const tell = (): void => setColors(first())
-    changed.addEventListener('change', tell)
-    return () => changed.removeEventListener('change', tell)
+    const update = (): void => setColors(first())
+    changed.addEventListener('change', update)
+    return () => changed.removeEventListener('change', update)
   }, [])
   return colors
 }

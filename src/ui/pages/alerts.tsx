@@ -15,7 +15,7 @@ import { useBegins } from './parts/alert-since.ts'
 /** The default label for grouping alerts. */
 const byName = 'alertname'
 /** Groups alerts by receiver instead of a label. No label has this name. */
-const toldTo = '→'
+const byReceiver = '→'
 
 export default function AlertsPage() {
   const { answer, problem } = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
@@ -37,7 +37,7 @@ export default function AlertsPage() {
   const shown = found.filter((row) => state.length === 0 || statesOf(row).some((one) => state.includes(one)))
   const names = [...new Set(all.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
   const groups = Map.groupBy(shown, ({ alert, sent: own }) =>
-    by === byName || by === '' ? '' : by === toldTo ? receiversOf(own) : (alert.labels[by] ?? `no ${by}`),
+    by === byName || by === '' ? '' : by === byReceiver ? receiversOf(own) : (alert.labels[by] ?? `no ${by}`),
   )
   return (
     <>
@@ -64,7 +64,7 @@ export default function AlertsPage() {
             options={[
               [byName, 'name'],
               ['', 'nothing'],
-              ...(isShown ? [[toldTo, 'who is told'] as const] : []),
+              ...(isShown ? [[byReceiver, 'who is notified'] as const] : []),
               ...names.filter((name) => name !== byName),
             ]}
           />

@@ -105,7 +105,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
           </Button>
         )}
         {by === 'true' && (
-          <Button title="Show the groups that people are told of" onClick={() => setBy('')}>
+          <Button title="Show the groups that people are notified of" onClick={() => setBy('')}>
             by {names.join(', ') || 'nothing'} ×
           </Button>
         )}
@@ -117,7 +117,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
           {alerts.length === 0 ? (
             <State of="good">No alerts{filter === '' ? '' : ' that match'}.</State>
           ) : (
-            `None of ${alerts.length} alerts is shown: the buttons above show those that nobody is told of.`
+            `None of ${alerts.length} alerts is shown: the buttons above show those that nobody is notified of.`
           )}
         </p>
       )}
@@ -130,7 +130,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
           lost={lost}
           known={known}
           isOpenFirst={shown.length <= 20}
-          told={takes ? again : null}
+          onFlushed={takes ? again : null}
         />
       ))}
       {shown.length > groupsShown && (
@@ -153,11 +153,11 @@ type GroupProps = Readonly<{
   known: Known
   isOpenFirst: boolean
   /** Called after a flush that the user requested; null if the user may not request one. */
-  told: (() => void) | null
+  onFlushed: (() => void) | null
 }>
 
 /** The content is only rendered when the group is open, because it may have thousands of alerts. */
-function Group({ group, alerts: some, flush, lost, known, isOpenFirst, told }: GroupProps) {
+function Group({ group, alerts: some, flush, lost, known, isOpenFirst, onFlushed }: GroupProps) {
   const [isOpen, setOpen] = useState(isOpenFirst)
   const unreached = lost.get(some.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
   return (
@@ -175,8 +175,13 @@ function Group({ group, alerts: some, flush, lost, known, isOpenFirst, told }: G
         </p>
       )}
       {isOpen && <AlertsOfGroup group={group} alerts={some} known={known} />}
-      {isOpen && flush !== undefined && told !== null && (
-        <OrderButton name="Look now" path={alertmanagerPath('api/promhive/groups/flush')} parameters={{ group: flush.group }} done={told} />
+      {isOpen && flush !== undefined && onFlushed !== null && (
+        <OrderButton
+          name="Look now"
+          path={alertmanagerPath('api/promhive/groups/flush')}
+          parameters={{ group: flush.group }}
+          done={onFlushed}
+        />
       )}
       {isOpen && flush !== undefined && <Why group={flush.group} receiver={group.receiver.name} known={known} />}
     </details>
@@ -267,7 +272,7 @@ function Why(props: { group: string; receiver: string; known: Known }) {
   const [isOpen, setOpen] = useState(false)
   return (
     <details class="why" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>Why was somebody told, or not?</summary>
+      <summary>Why was somebody notified, or not?</summary>
       {isOpen && <DecisionsOfGroup {...props} />}
     </details>
   )

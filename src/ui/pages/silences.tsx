@@ -1,7 +1,7 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they currently affect.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../address.ts'
-import { tell } from '../api.ts'
+import { sendChange } from '../api.ts'
 import type { SentAlert } from '../alerts-of-alertmanager.ts'
 import { may } from '../caller.ts'
 import { nowMs } from '../clock.ts'
@@ -58,9 +58,9 @@ export default function SilencesPage() {
     )
   }
   const expire = (silence: Silence): void =>
-    run(() => tell('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
+    run(() => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
       text: 'The silence has ended.',
-      run: () => tell('POST', alertmanagerPath('api/v2/silences'), { ...draftOf(silence), startsAt: laterOf(silence.startsAt) }),
+      run: () => sendChange('POST', alertmanagerPath('api/v2/silences'), { ...draftOf(silence), startsAt: laterOf(silence.startsAt) }),
     })
   if (parameters.has('new') && may('silence')) {
     const edited = all.find((silence) => silence.id === id)
@@ -73,7 +73,8 @@ export default function SilencesPage() {
         done={(made) => {
           go('silences')
           again()
-          if (made !== '') setUndo({ text: 'The silence is set.', run: () => tell('DELETE', alertmanagerPath(`api/v2/silence/${made}`)) })
+          if (made !== '')
+            setUndo({ text: 'The silence is set.', run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)) })
         }}
       />
     )

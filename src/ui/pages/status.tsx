@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
-import { tell } from '../api.ts'
+import { sendChange } from '../api.ts'
 import { may } from '../caller.ts'
 import { useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
@@ -58,7 +58,7 @@ function Queries() {
   const { running, slowest, canStop } = answer.data
   const stop = (id: number): void => {
     setFailure('')
-    tell('POST', `api/promhive/queries/stop?id=${id}`).then(again, (thrown: unknown) => {
+    sendChange('POST', `api/promhive/queries/stop?id=${id}`).then(again, (thrown: unknown) => {
       setFailure(thrown instanceof Error ? thrown.message : String(thrown))
     })
   }

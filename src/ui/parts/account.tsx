@@ -1,6 +1,6 @@
 // The part of the header that shows who is signed in.
 import { useState } from 'preact/hooks'
-import { tell } from '../api.ts'
+import { sendChange } from '../api.ts'
 import { caller } from '../caller.ts'
 import { Button } from './elements.tsx'
 
@@ -14,7 +14,7 @@ export function Account() {
       </a>
     )
   const signOut = (): void =>
-    void tell('POST', 'logout').then(
+    void sendChange('POST', 'logout').then(
       () => location.reload(),
       () => setFailed(true),
     )

@@ -11,7 +11,7 @@ export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readon
 
 const states: Readonly<Record<string, 'good' | 'bad' | 'waiting' | 'off'>> = { sent: 'good', failed: 'bad', waiting: 'waiting' }
 const words: Readonly<Record<string, string>> = {
-  sent: 'told',
+  sent: 'notified',
   failed: 'not reached',
   silenced: 'silenced',
   inhibited: 'inhibited',

@@ -1,6 +1,6 @@
 // Buttons for orders to an actor: to do its work now, e.g. scrape a target, or to pause.
 import { useState } from 'preact/hooks'
-import { tell } from '../api.ts'
+import { sendChange } from '../api.ts'
 import { clockText } from '../text.ts'
 import { Button } from './elements.tsx'
 
@@ -12,7 +12,7 @@ export function OrderButton({ name, path, parameters, done }: Props) {
   const order = (): void => {
     setUnderWay(true)
     setProblem('')
-    tell('POST', `${path}?${new URLSearchParams(parameters).toString()}`)
+    sendChange('POST', `${path}?${new URLSearchParams(parameters).toString()}`)
       .then(done, (thrown: unknown) => setProblem(thrown instanceof Error ? thrown.message : String(thrown)))
       .finally(() => setUnderWay(false))
   }

@@ -49,7 +49,7 @@ const chunkRangeMsDefault = 2 * 3_600_000
 export class OwnHead {
   readonly #disk: Disk
   readonly #path: string
-  readonly #tell: ReportProblem
+  readonly #report: ReportProblem
   readonly #head: Head
   readonly #shards = new Map<number, Shard>()
   /** By shard: the first offset whose deletions may be missing in its blocks. */
@@ -59,23 +59,23 @@ export class OwnHead {
   #ranks: Uint32Array | null = null
 
   /** Null if no Promhive has used the directory. `disk` may be read-only. Throws STORAGE_NEWER if a newer Promhive has used it. */
-  static load(disk: Disk, path: string, tell: ReportProblem): OwnHead | null {
+  static load(disk: Disk, path: string, report: ReportProblem): OwnHead | null {
     if (disk.list(`${path}/promhive/log`).length === 0 && disk.list(`${path}/promhive/shards`).length === 0) return null
     refuseNewerFormats(disk, `${path}/promhive`)
-    return new OwnHead(disk, path, tell)
+    return new OwnHead(disk, path, report)
   }
 
-  private constructor(disk: Disk, path: string, tell: ReportProblem) {
+  private constructor(disk: Disk, path: string, report: ReportProblem) {
     this.#disk = disk
     this.#path = path
-    this.#tell = tell
-    this.#log = problemLogger(tell)
+    this.#report = report
+    this.#log = problemLogger(report)
     // All chunks are read into memory, because their files may be replaced or removed at any time
     const chunks = new ChunkStore(
       disk,
       (shard) => `${shardDirectory(path, shard)}/chunks`,
       Infinity,
-      (problem) => tell(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, !disk.exists(problem.path)),
+      (problem) => report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, !disk.exists(problem.path)),
     )
     this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: chunkRange(disk, path) })
     const buffer = new FileBuffer()
@@ -94,12 +94,12 @@ export class OwnHead {
       ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && { names: setAsideNames(this.#disk, this.#path, id) }),
       onDamaged: (name, problem) => {
         const path = `${shardDirectory(this.#path, id)}/${name}`
-        this.#tell(`a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`, !this.#disk.exists(path))
+        this.#report(`a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`, !this.#disk.exists(path))
       },
     })
     if (found !== null) this.#shard(id).restore(found.state)
     const done = readProgress(this.#disk, this.#path, id, (path, problem) =>
-      this.#tell(`the file is damaged, deletions of the log are repeated: ${path}: ${problem}`, !this.#disk.exists(path)),
+      this.#report(`the file is damaged, deletions of the log are repeated: ${path}: ${problem}`, !this.#disk.exists(path)),
     )
     this.#deleted.set(id, done)
   }
@@ -109,7 +109,7 @@ export class OwnHead {
     this.#blocks = blocks
     const log = await viewLog(this.#disk, `${this.#path}/promhive/log`, () => Promise.resolve())
     try {
-      for (const damage of log.damage) this.#tell(`the log is damaged: ${damage}`, false)
+      for (const damage of log.damage) this.#report(`the log is damaged: ${damage}`, false)
       for (const id of new Set([...this.#shards.keys(), ...log.shards.keys()])) this.#replay(log, this.#shard(id))
     } finally {
       for (const { file } of log.segments) file.close()
@@ -121,7 +121,7 @@ export class OwnHead {
     const end = log.shards.get(shard.id)?.last ?? 0
     if (end < shard.applied) {
       const what = `record ${shard.applied} of shard ${shard.id} is in a snapshot, the log ends at ${end}`
-      this.#tell(`the log ends early: ${this.#path}/promhive/log: ${what}`, false)
+      this.#report(`the log ends early: ${this.#path}/promhive/log: ${what}`, false)
     }
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
@@ -138,7 +138,7 @@ export class OwnHead {
         // As at the start of a server: if the state of a shard is lost, the shard ignores samples that its blocks have
         if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, cutUntil(this.#blocks, shard.id))
         shard.skip(until)
-        if (failure.kind === 'truncated') this.#tell(lostText(this.#path, shard.id, lost.pop()!), true)
+        if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), true)
         continue
       }
       for (const { offset, publisher, sequence, bytes } of span.records) {
@@ -146,7 +146,7 @@ export class OwnHead {
         shard.apply(offset, publisher, sequence, bytes, counts, refusals)
       }
     }
-    for (const each of lost) this.#tell(lostText(this.#path, shard.id, each), false)
+    for (const each of lost) this.#report(lostText(this.#path, shard.id, each), false)
   }
 
   #shard(id: number): Shard {
@@ -250,12 +250,12 @@ function compareSeries({ labelLists }: Head, ranks: Uint32Array, a: number, b: n
 }
 
 /** Passes on the problems that a shard has with its records. */
-function problemLogger(tell: ReportProblem): Logger {
+function problemLogger(report: ReportProblem): Logger {
   const logger: Logger = {
     ...silentLogger,
     error: (fields, message) => {
       const details = Object.entries(fields).map(([name, value]) => `${name} ${messageOf(value)}`)
-      tell(`${message} (${details.join(', ')})`, false)
+      report(`${message} (${details.join(', ')})`, false)
     },
     child: () => logger,
   }

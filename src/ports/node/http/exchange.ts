@@ -125,7 +125,7 @@ export type Exchange = {
   readonly repeatable: boolean
   readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void
-  /** The connection that is working on it, which is told when the time is over. */
+  /** The connection that is working on it, which is notified of a timeout. */
   carrier: { fail(why: Error): void } | null
   /** Whether HTTP/2 has already refused the request once. The second time is an error. */
   repeated: boolean

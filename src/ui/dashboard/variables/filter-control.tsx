@@ -1,6 +1,6 @@
 // Shows the filters that users have added to all queries of a dashboard, and a form for adding another one.
 import { useEffect, useId, useState } from 'preact/hooks'
-import { ask } from '../../api.ts'
+import { callApi } from '../../api.ts'
 import { operators, printFilter, readFilter, type Filter } from './filters.ts'
 import type { Held } from './variables.ts'
 import { Button, Choice } from '../../parts/elements.tsx'
@@ -14,7 +14,7 @@ function useOffers(path: string, isWanted: boolean): readonly string[] {
     setOffers([])
     if (!isWanted) return
     const own = new AbortController()
-    ask<readonly string[]>(path, { limit: String(offeredMax) }, own.signal).then(({ data }) => own.signal.aborted || setOffers(data), () => {}) // prettier-ignore
+    callApi<readonly string[]>(path, { limit: String(offeredMax) }, own.signal).then(({ data }) => own.signal.aborted || setOffers(data), () => {}) // prettier-ignore
     return () => own.abort()
   }, [path, isWanted])
   return offers

@@ -2,7 +2,7 @@
 // and their values are in the address.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { ask } from '../../api.ts'
+import { callApi } from '../../api.ts'
 import { findsOf, settlePatterns } from '../patterns/patterns.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../times.ts'
@@ -79,7 +79,7 @@ async function optionsFor(
   const question = questionOf(inExpression(variable.query, scope), startMs, endMs)
   if (question === null) return []
   const key = `${question.path} ${JSON.stringify(question.parameters)}`
-  const answer = answers.get(key) ?? question.read((await ask(question.path, question.parameters, signal)).data)
+  const answer = answers.get(key) ?? question.read((await callApi(question.path, question.parameters, signal)).data)
   answers.set(key, answer)
   if (variable.pattern === '') return optionsOf(answer, null, variable.sort)
   const pattern = wholePattern(inExpression(variable.pattern, scope))

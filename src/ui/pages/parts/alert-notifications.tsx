@@ -33,7 +33,7 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   if (flags !== null && !isShown) {
     return (
       <section>
-        <h2>Who was told</h2>
+        <h2>Who was notified</h2>
         {alertmanagers.length === 0 ? (
           <p>Nobody: this server knows no Alertmanager.</p>
         ) : (
@@ -55,7 +55,7 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   }
   return (
     <section>
-      <h2>Who was told</h2>
+      <h2>Who was notified</h2>
       <Problem text={decided.problem} waits={decided.answer === null} />
       {own !== undefined && (
         <p>

@@ -1,6 +1,6 @@
 // Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
 import { useState } from 'preact/hooks'
-import { ask, formOf, tell } from '../../api.ts'
+import { callApi, formOf, sendChange } from '../../api.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { countText } from '../../text.ts'
@@ -37,7 +37,7 @@ export function DeleteSamples() {
   const prepare = async (): Promise<void> => {
     const chosen = deletionOf(selector, from, until)
     if (typeof chosen === 'string') return setProblem(chosen)
-    const { data } = await ask<readonly unknown[]>('api/v1/series', { ...chosen.parameters, limit: String(countedMax) })
+    const { data } = await callApi<readonly unknown[]>('api/v1/series', { ...chosen.parameters, limit: String(countedMax) })
     if (data.length === 0) return setRemark('No series fits this selector in this time.')
     const count = `${data.length === countedMax ? 'At least ' : ''}${countText(data.length)} series`
     setOrder({
@@ -47,7 +47,7 @@ export function DeleteSamples() {
       done: 'The samples are deleted. Blocks on the disk become smaller when they are compacted, or with the button below.',
     })
   }
-  const act = ({ path, done }: Order): void => attempt(() => tell('POST', path).then(() => setRemark(done)))
+  const act = ({ path, done }: Order): void => attempt(() => sendChange('POST', path).then(() => setRemark(done)))
   return (
     <section>
       <h2>Delete samples</h2>

@@ -1,6 +1,6 @@
 // Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until then.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { againMs, ask, isPassing } from '../../api.ts'
+import { againMs, callApi, isPassing } from '../../api.ts'
 import { nowMs, useClockOffset } from '../../clock.ts'
 import { columnOf } from '../../columns.ts'
 import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
@@ -57,7 +57,7 @@ export function useQueries(asked: Asked, isOff: boolean) {
     const one = async (expr: string, agoMs: number): Promise<Answered> => {
       const seconds = (ms: number): string => String(ms / 1000)
       const { data, warnings, infos, tookMs } = isRange
-        ? await ask<QueryData>(
+        ? await callApi<QueryData>(
             'api/v1/query_range',
             {
               query: expr,
@@ -69,7 +69,7 @@ export function useQueries(asked: Asked, isOff: boolean) {
             },
             own.signal,
           )
-        : await ask<QueryData>(
+        : await callApi<QueryData>(
             'api/v1/query',
             { query: expr, limit: String(rowsMax), ...(endMs !== null && { time: seconds(endMs) }) },
             own.signal,

@@ -1,7 +1,7 @@
 // The parts of an expression, with the number of series in each result: the first part without series explains an empty result.
 import { useEffect, useState } from 'preact/hooks'
 import type { QueryPart, QueryParts } from '../../../../protocols/http/query-parts.ts'
-import { ask } from '../../api.ts'
+import { callApi } from '../../api.ts'
 import { useApi } from '../../load.ts'
 import { Problem, State } from '../../parts/elements.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
@@ -40,8 +40,12 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
     const own = new AbortController()
     const vector = type === 'matrix' ? `last_over_time(${text})` : text
     const time: Readonly<Record<string, string>> = timeMs === null ? {} : { time: String(timeMs / 1000) }
-    const count = ask<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${vector})`, ...time }, own.signal)
-    const some = ask<{ result: readonly WireSeries[] }>('api/v1/query', { query: vector, limit: String(sampledMax), ...time }, own.signal)
+    const count = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${vector})`, ...time }, own.signal)
+    const some = callApi<{ result: readonly WireSeries[] }>(
+      'api/v1/query',
+      { query: vector, limit: String(sampledMax), ...time },
+      own.signal,
+    )
     Promise.all([count, some]).then(
       ([counted, { data }]) =>
         setFound({ count: Number(counted.data.result[0]?.value?.[1] ?? 0), tookMs: counted.tookMs, labels: labelsOf(data.result) }),

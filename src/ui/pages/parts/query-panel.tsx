@@ -1,7 +1,7 @@
 // One panel of /query: its expressions, time range and results.
 import type { ComponentProps } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { ask } from '../../api.ts'
+import { callApi } from '../../api.ts'
 import { nowMs } from '../../clock.ts'
 import { copyText } from '../../copy.ts'
 import { draft, keepDraft } from '../../drafts.ts'
@@ -71,10 +71,9 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const [isSaving, setSaving] = useState(false)
   const format = (): void => {
     setRemark('')
-    Promise.all(typed.map(async (query) => (query.trim() === '' ? '' : (await ask<string>('api/v1/format_query', { query })).data))).then(
-      replace,
-      (thrown: unknown) => setRemark(thrown instanceof Error ? thrown.message : String(thrown)),
-    )
+    Promise.all(
+      typed.map(async (query) => (query.trim() === '' ? '' : (await callApi<string>('api/v1/format_query', { query })).data)),
+    ).then(replace, (thrown: unknown) => setRemark(thrown instanceof Error ? thrown.message : String(thrown)))
   }
   return (
     <section class="panel">

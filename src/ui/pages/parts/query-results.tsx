@@ -1,6 +1,6 @@
 // Displays results as a graph, a heat map, a table or a large number, or explains why there are none.
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { ask } from '../../api.ts'
+import { callApi } from '../../api.ts'
 import { useLater } from '../../later.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { Exemplars } from '../../parts/exemplars.tsx'
@@ -78,7 +78,7 @@ function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: num
   const [count, setCount] = useState('more')
   useEffect(() => {
     const own = new AbortController()
-    ask<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${expr}\n)`, time: String(timeMs / 1000) }, own.signal).then(
+    callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${expr}\n)`, time: String(timeMs / 1000) }, own.signal).then(
       ({ data }) => setCount(countText(Number(data.result[0]?.value?.[1] ?? shown))),
       () => {},
     )

@@ -1,6 +1,6 @@
 // A dialog with the form for a silence, filled in for the alert on the page below.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { tell } from '../../api.ts'
+import { sendChange } from '../../api.ts'
 import { useLater } from '../../later.ts'
 import { matchersText } from '../../matchers.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
@@ -15,7 +15,7 @@ export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () =
   useEffect(() => dialog.current?.showModal(), [])
   const filter = matchersText(Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true })))
   const undo = (): void => {
-    tell('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) =>
+    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) =>
       setProblem(thrown instanceof Error ? thrown.message : String(thrown)),
     )
   }

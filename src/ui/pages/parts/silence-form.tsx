@@ -1,6 +1,6 @@
 // The form for creating or changing a silence. It shows the affected alerts during typing.
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { ask, tell } from '../../api.ts'
+import { callApi, sendChange } from '../../api.ts'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SentAlert } from '../../alerts-of-alertmanager.ts'
 import { caller } from '../../caller.ts'
@@ -59,7 +59,7 @@ export function SilenceForm({
       const endsAt = new Date(Math.max(now, Date.parse(startsAt)) + spanMs!).toISOString()
       const id = edited?.id ?? ''
       const body = { ...(id !== '' && { id }), matchers, startsAt, endsAt, createdBy: author, comment: why }
-      const { silenceID } = await tell<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
+      const { silenceID } = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
       leave(id === '' ? silenceID : '')
     } catch (thrown) {
       setProblem(thrown instanceof Error ? thrown.message : String(thrown))
@@ -153,12 +153,12 @@ function useMatches(text: string, setProblem: (text: string) => void) {
     const own = new AbortController()
     const timer = window.setTimeout(() => {
       const filter = matchers.map(matcherText)
-      ask<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { filter }, own.signal).then(
+      callApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { filter }, own.signal).then(
         ({ data }) => (setFound(data), setProblem('')),
         (thrown: unknown) => own.signal.aborted || setProblem(String((thrown as Error).message)),
       )
       // only Promhive's Alertmanager stores decisions
-      ask<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionResponse[] }>[] }>>(
+      callApi<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionResponse[] }>[] }>>(
         alertmanagerPath('api/promhive/decisions'),
         { filter },
         own.signal,
@@ -194,8 +194,8 @@ function Matches({ found, notifications }: ReturnType<typeof useMatches>) {
       {found !== null && found.length > 10 && <p class="hint">and {found.length - 10} more</p>}
       {notifications.length > 0 && (
         <p class="hint">
-          In the last week {notifications.length === 1 ? 'one message' : `${notifications.length} messages`} told somebody of such alerts,
-          the last at {clockText(notifications[0]!.at)}.
+          In the last week {notifications.length === 1 ? 'one message' : `${notifications.length} messages`} notified somebody of such
+          alerts, the last at {clockText(notifications[0]!.at)}.
         </p>
       )}
     </>
