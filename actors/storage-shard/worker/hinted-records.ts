@@ -10,6 +10,7 @@ import { nextCapacity } from '../../../src/tsdb/head/columns.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head, type HeadOptions } from '../../../src/tsdb/head/head.ts'
 import { headPart, type SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../shared/operations.ts'
 import { countsLength } from '../shared/counts.ts'
@@ -83,6 +84,11 @@ export class HintedRecords {
     this.#shards.delete(main.id)
   }
 
+  /** The temporary head may also have samples that the log has already delivered, and a deletion must hide those. */
+  delete(shard: number, deletions: readonly BatchDeletion[]): void {
+    for (const deletion of deletions) this.#shards.get(shard)?.deleteSamples(deletion)
+  }
+
   /** Follows a split of the shard. */
   narrow({ id, modulus }: Shard): void {
     const hinted = this.#shards.get(id)
@@ -102,6 +108,7 @@ export class HintedRecords {
   }
 
   parts(shards: Uint8Array | null): SeriesPart[] {
-    return Array.from(this.#shards, ([shard, { head }]) => (shards === null || shards[shard] === 1 ? [headPart(head)] : [])).flat()
+    const wanted = this.shards().filter(({ id }) => shards === null || shards[id] === 1)
+    return wanted.map(({ head }) => Object.assign(headPart(head), { isPending: true }))
   }
 }

@@ -135,6 +135,7 @@ export class WorkerShards {
       // in a replay, the tombstones of foreign blocks are already in their files
       if (!this.isReplaying) blocks.hide(given)
       deletions.apply(id, offset, given)
+      this.#deps.hinted.delete(id, given)
     }
     shard.beforeRewind = () => cuts.abandon(id)
     shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))

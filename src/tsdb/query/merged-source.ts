@@ -23,6 +23,8 @@ export interface SeriesPart {
   readonly maxTime: number
   /** True for data that is not in the storage; `fromMs` does not apply to it. */
   readonly isElsewhere?: boolean
+  /** True for samples that the storage has yet to receive. Any stored sample with the same time counts instead. */
+  readonly isPending?: boolean
   select(
     matchers: readonly CompiledMatcher[],
     startMs: number,
@@ -140,8 +142,12 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
     // Samples of several parts may have the same times, and then count once
     const countsOnly = query.countsOnly === true && others.length === 0
-    // Later parts win. Samples in blocks arrived before late samples, so the late ones come first here
-    for (const part of others.length > 0 && head.outOfOrder.size > 0 ? [late, ...others, timely] : [...others, ...whole]) {
+    // Later parts win, so they are in the reverse order of their arrival: samples in blocks came before late samples
+    const [pending, stored] = [others.filter(({ isPending }) => isPending === true), others.filter(({ isPending }) => isPending !== true)]
+    for (const part of [
+      ...pending,
+      ...(stored.length > 0 && head.outOfOrder.size > 0 ? [late, ...stored, timely] : [...stored, ...whole]),
+    ]) {
       const startMs = startOf(part)
       if (part.minTime > endMs || part.maxTime < startMs) continue
       const set = part.select(compiled, startMs, endMs, newestOnly, inAnyOrder, names, countsOnly)
