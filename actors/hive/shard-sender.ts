@@ -50,8 +50,8 @@ const basesMax = 12
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 type State =
-  /** Ready to take over. `keptMs`: when the bases were last updated. */
-  | Readonly<{ kind: 'standingBy'; keptMs: number }>
+  /** Ready to take over. `keptMs`: when the bases were last updated; `log`: the log that the replica followed then. */
+  | Readonly<{ kind: 'standingBy'; keptMs: number; log?: Offset | undefined }>
   /** This node is the leader of the shard, but another node may still be sending. */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
@@ -171,10 +171,13 @@ export class ShardSender {
         return this.#takeOver()
       case 'forget':
         return this.#forgetLater(nowMs)
-      case 'standBy':
-        if (state.kind === 'standingBy' && nowMs - state.keptMs < housekeepingEveryMs) return
-        this.#state = { kind: 'standingBy', keptMs: nowMs }
+      case 'standBy': {
+        // The bases of a lost log are useless in the new one, and the sender may fail at any moment.
+        const followed = workers.positionOf(shard)?.log
+        if (state.kind === 'standingBy' && state.log === followed && nowMs - state.keptMs < housekeepingEveryMs) return
+        this.#state = { kind: 'standingBy', keptMs: nowMs, log: followed }
         return this.#standBy()
+      }
     }
   }
 
@@ -316,7 +319,8 @@ export class ShardSender {
     const stored = await readSent(this.#deps.value)
     if (stored !== null) this.#heard = stored
     const begin = logOf(this.#deps.membership.table.rows[shard]!)
-    await this.#ensureBase(neededBy(stored, begin), stored?.owner)
+    // In a new log, the sender may not have stored its progress yet.
+    await this.#ensureBase(stored === null && begin > 1 ? begin : neededBy(stored, begin), stored?.owner)
     const bases = file.bases(shard)
     const newest = bases.at(-1)
     if (newest === undefined) return
