@@ -9,13 +9,13 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import { parentOf } from '../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { appendAll } from '../../src/base/append-all.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { isRepeatable, type LimitsOf } from '../../protocols/bus/write-batch.ts'
 import type { RecordLog } from '../storage-shard/main/appender.ts'
 import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 import { ConfirmedEnds } from './confirmed-ends.ts'
 import type { ReceivedRecords } from './received-records.ts'
+import { RecentRecords, type SentRecord } from './recent-records.ts'
 import type { OpenSeries } from '../storage-shard/main/open-series.ts'
 import type { SpooledSeries } from './spooled-series.ts'
 import type { Spool } from './spool.ts'
@@ -31,11 +31,8 @@ const spoolAfterMs = 1_000
 const unackedMs = 2_000
 /** How long a log counts as full after it has rejected a record. */
 const fullMs = 30_000
-/** How long a writer keeps applied records, because replicas write them to disk with a delay (received-records.ts). */
-const recentMs = 10_000
 
-/** A sent record that is kept for resending. `offset` is Infinity if NATS has lost it. */
-type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: number }>
+const justReplaced: AppendOutcome = { kind: 'unavailable', why: 'the log has just been replaced' }
 
 /** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
 export interface Announcer {
@@ -64,10 +61,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #unacked: SentRecord[][] = []
   /** Unacked records that are being moved to the spool. */
   readonly #spooling = new Set<Readonly<{ shard: ShardId; records: readonly SentRecord[] }>>()
-  /** By shard: this node's records that replicas have applied recently and may not have on disk yet. */
-  readonly #recent: SentRecord[][] = []
-  /** By shard: the offset of the last applied record that this node has discarded. */
-  readonly #forgotten: number[] = []
+  readonly #recent: RecentRecords[] = []
   #isWatching = false
   #spool: Spool | null = null
   #spoolSplit: SpoolSplit | null = null
@@ -189,23 +183,19 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** Spools a record, together with the announcements that it depends on. */
   async #keep(...[shard, ...record]: Parameters<Spool['keep']>): Promise<AppendOutcome> {
     const [spool, announcer] = [this.#spool!, this.#announcer]
-    const isSpoolEmpty = spool.isSettled(shard) && !spool.holds(shard)
+    const isSpoolEmpty = spool.isTrimmed(shard) && !spool.holds(shard)
     const saving = announcer && this.#series?.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)
     return (await Promise.all([spool.keep(shard, ...record), saving]))[0]
   }
 
   #accepted(shard: ShardId, unacked: SentRecord): void {
-    if (unacked.offset <= (this.#applied[shard] ?? 0)) return this.#keepRecent(shard, [unacked])
+    if (unacked.offset <= (this.#applied[shard] ?? 0)) return this.#recentOf(shard).add([unacked], this.#clock.monotonicMs())
     ;(this.#unacked[shard] ??= []).push(unacked)
     if (!this.#isWatching) this.#watchLater()
   }
 
-  /** Keeps applied records for `recentMs`, which gives replicas time to write them to disk, and discards older ones. */
-  #keepRecent(shard: ShardId, applied: readonly SentRecord[]): void {
-    const recent = (this.#recent[shard] ??= [])
-    appendAll(recent, applied)
-    const beforeMs = this.#clock.monotonicMs() - recentMs
-    while (recent.length > 0 && recent[0]!.sentMs < beforeMs) this.#forgotten[shard] = recent.shift()!.offset
+  #recentOf(shard: ShardId): RecentRecords {
+    return (this.#recent[shard] ??= new RecentRecords())
   }
 
   #watchLater(): void {
@@ -254,7 +244,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
    */
   split(parent: ShardId, child: ShardId, beforeSequence: number): Promise<void> | null {
     const [spool, spoolSplit] = [this.#spool!, this.#spoolSplit!]
-    this.#recent[child] = this.#recent[parent]?.slice() ?? []
+    this.#recent[child] = this.#recentOf(parent).clone()
     const moving = [...this.#spooling].flatMap(({ shard, records }) => (shard === parent ? records : []))
     const later = [...moving, ...(this.#unacked[parent] ?? [])]
       .map(({ record }) => record)
@@ -290,7 +280,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (before === first) return
     this.#logs[shard] = first
     this.#log.expect(shard, first)
-    if (before !== undefined) void this.#resend(shard, this.#recent[shard]?.splice(0)).then(() => this.#announcer?.replaced(shard, first))
+    if (before === undefined) return
+    this.#spool?.unapply(shard)
+    void this.#resend(shard, this.#recentOf(shard).lose()).then(() => this.#announcer?.replaced(shard, first))
   }
 
   /** Announces the open series again, and resends the given applied records and all unapplied ones. Resolves when they are spooled. */
@@ -342,8 +334,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** The appender's sequence of the oldest record that is kept for resending; Infinity if there is none, 0 if the spool has some. */
   resendsFrom(shard: ShardId): number {
-    if (!this.#spool!.isSettled(shard) || this.#isSpooling(shard)) return 0
-    const oldest = this.#recent[shard]?.[0] ?? this.#unacked[shard]?.[0]
+    if (!this.#spool!.isTrimmed(shard) || this.#isSpooling(shard)) return 0
+    const oldest = this.#recentOf(shard).oldest ?? this.#unacked[shard]?.[0]
     return Math.floor((oldest?.record.sequence ?? Infinity) / 2)
   }
 
@@ -353,18 +345,44 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const unacked = this.#unacked[shard]
     if (unacked !== undefined) {
       const after = unacked.findIndex((one) => one.offset > offset)
-      this.#keepRecent(shard, unacked.splice(0, after < 0 ? unacked.length : after))
+      this.#recentOf(shard).add(unacked.splice(0, after < 0 ? unacked.length : after), this.#clock.monotonicMs())
     }
     this.#spool?.applied(shard, offset)
   }
 
   /** The offset of this node's last record that was applied and can no longer be resent; 0 if none. */
   appliedTo(shard: ShardId): Offset {
-    return this.#forgotten[shard] ?? 0
+    return this.#recentOf(shard).discardedTo
   }
 
-  /** Sends a record to NATS once, without retrying or spooling. */
-  async send(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
+  /** The offset of this node's last record that a replica has acked; 0 if none. */
+  ackedTo(shard: ShardId): Offset {
+    return this.#applied[shard] ?? 0
+  }
+
+  /** Whether replicas have applied all that this node had to resend to the log that begins at `first`. */
+  hasResent(shard: ShardId, first: Offset): boolean {
+    return this.#logs[shard] === first && this.#spool!.isSettled(shard) && !this.#isSpooling(shard) && !this.#hasLost(shard)
+  }
+
+  /** Sends a record to NATS once, without retrying or spooling. Earlier records that NATS has lost are sent first. */
+  async send(shard: ShardId, record: Uint8Array, id: RecordId): Promise<AppendOutcome> {
+    const recent = this.#recentOf(shard)
+    const resends = this.#resends[shard]
+    for (let due = recent.dueBefore(id); due !== undefined; due = recent.dueBefore(id)) {
+      const outcome = await this.#sendOne(shard, due.record.bytes, due.record)
+      if (outcome.kind !== 'ok' && outcome.kind !== 'tooBig') return outcome
+      if (resends !== this.#resends[shard]) return justReplaced
+      recent.accepted(due.record)
+      const nowMs = this.#clock.monotonicMs()
+      if (outcome.kind === 'ok') recent.add([{ ...due, offset: outcome.offset, sentMs: nowMs }], nowMs)
+    }
+    const outcome = await this.#sendOne(shard, record, id)
+    if (outcome.kind === 'ok' && resends === this.#resends[shard]) recent.accepted(id)
+    return outcome
+  }
+
+  async #sendOne(shard: ShardId, record: Uint8Array, id: RecordId): Promise<AppendOutcome> {
     const startMs = this.#clock.monotonicMs()
     const isOwn = id.publisher === this.#announcer?.publisher
     const publisher = isOwn ? (this.#alias ?? id.publisher) : id.publisher
@@ -386,7 +404,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       if (outcome.kind !== 'ok') return outcome
     }
     // The record must not follow announcements that may have gone to a lost log.
-    if (resends !== this.#resends[shard]) return { kind: 'unavailable', why: 'the log has just been replaced' }
+    if (resends !== this.#resends[shard]) return justReplaced
     this.#announced.set(shard, id.publisher)
     return null
   }

@@ -31,6 +31,8 @@ export type LogChangesDependencies = Readonly<{
   save: (shard: ShardId) => Promise<boolean>
   /** The last offset that this node wrote, that a replica has applied and that this node cannot resend. */
   appliedTo: (shard: ShardId) => number
+  /** The last offset that this node wrote and that a replica has applied. */
+  ackedTo: (shard: ShardId) => Offset
   /** Time of the newest sample in this node's replica. */
   newestMs: (shard: ShardId) => Promise<number>
   /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
@@ -55,6 +57,7 @@ type Others = Readonly<{
   positions: readonly OtherPosition[]
   offsets: ReadonlyMap<number, number>
   applied: readonly Offset[]
+  acked: ReadonlyMap<NodeId, Offset>
   isUnresponsive: boolean
 }>
 
@@ -122,7 +125,7 @@ export class LogChanges {
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
-    if (first !== replica.log && base === replica.offset && !(await this.#isLostAgain(shard, row))) {
+    if (first !== replica.log && base === replica.offset && (await this.#mayBegin(shard, row))) {
       await log.restart(shard, first)
       if (isOver()) return null
       await begins(shard, first)
@@ -153,7 +156,10 @@ export class LogChanges {
     // Other nodes may have more records: unresponsive ones, partial replicas that kept going while all in-sync ones were down, and nodes
     // that have yet to drop a replica.
     const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
-    const nodes = [...new Set([...row.ready, ...(row.partial ?? []), ...others.offsets.keys()])].filter(hasMore)
+    const replicas = [...row.ready, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
+    // So may writers, if the replicas crashed before they had all acked records on their disks.
+    const writers = [...others.acked].flatMap(([node, offset]) => (offset > replica.offset ? [node] : []))
+    const nodes = [...new Set([...replicas, ...writers])]
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     const isRebased = isThere && base !== undefined
     const next = { first: isRebased ? first : nextLog(Math.max(replica.offset, first), random.next()), base: replica.offset, gone, owed }
@@ -178,15 +184,17 @@ export class LogChanges {
   }
 
   /**
-   * Whether NATS has lost a new log after another replica had applied records from it. Its stream must not be created again: it would have
-   * other records at the same offsets, which that replica would skip.
+   * Whether this replica may begin to follow a new log, and create its stream if that is missing. NATS may have lost the stream after
+   * another replica had read from it. A second one would have other records at the same offsets, which that replica would skip. So only an
+   * in-sync replica creates it, and only if all others confirm that they have not read from it.
    */
-  async #isLostAgain(shard: ShardId, row: TableRow): Promise<boolean> {
+  async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
     const first = logOf(row)
-    if (await this.#isThere(shard, first, [])) return false
-    const { positions } = await this.#others(shard, row)
+    if (await this.#isThere(shard, first, [])) return true
+    if (!row.ready.includes(this.#deps.membership.number)) return false
+    const { positions, isUnresponsive } = await this.#others(shard, row)
     const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
-    return followers.length > 0 && !(await this.#isThere(shard, first, followers))
+    return followers.length > 0 ? this.#isThere(shard, first, followers) : !isUnresponsive
   }
 
   /** Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is trimmed past it. */
@@ -200,7 +208,7 @@ export class LogChanges {
 
   /**
    * Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones; `applied` has
-   * the result of each one's `appliedTo`.
+   * the result of each one's `appliedTo`, and `acked` that of `ackedTo`, also for this node.
    */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow): Promise<Others> {
     const { membership, request } = this.#deps
@@ -208,10 +216,12 @@ export class LogChanges {
     const positions: OtherPosition[] = []
     const offsets = new Map<number, number>()
     const applied: Offset[] = []
+    const acked = new Map([[number, this.#deps.ackedTo(shard)]])
     let isUnresponsive = false
     const poll = async (node: NodeId): Promise<void> => {
       const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)) as PeerView
       applied.push(view.applied?.[0] ?? 0)
+      acked.set(node, view.acked?.[0] ?? 0)
       const position = view.places?.[0]
       if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return
@@ -226,6 +236,7 @@ export class LogChanges {
       positions,
       offsets,
       applied,
+      acked,
       isUnresponsive: isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
     }
   }

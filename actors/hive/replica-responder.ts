@@ -136,6 +136,7 @@ export class ReplicaResponder implements OwnReplicas {
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.positionOf(shard)),
       applied: shards.map((shard) => hiveLog.appliedTo(shard)),
+      acked: shards.map((shard) => hiveLog.ackedTo(shard)),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),

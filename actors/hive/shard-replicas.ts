@@ -20,7 +20,7 @@ import { sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
-import { busyPollMs, requestDeadlineMs, slowRetryMs } from '../membership/timers.ts'
+import { busyPollMs, requestDeadlineMs, retryMs, slowRetryMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ShardReplicasDependencies = Readonly<{
@@ -242,8 +242,12 @@ export class ShardReplicas {
     const replica = this.#of(shard)
     if (replica.isReporting) return
     replica.isReporting = true
-    const { membership, clock } = this.#deps
-    membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
+    const { membership, hiveLog, clock } = this.#deps
+    const hasResent = (row: TableRow): boolean => hiveLog.hasResent(shard, logOf(row))
+    const reported = hasResent(membership.table.rows[shard]!)
+      ? membership.changeLogs!(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
+      : clock.sleep(retryMs)
+    reported
       .catch(() => clock.sleep(slowRetryMs))
       .finally(() => {
         replica.isReporting = false

@@ -1,15 +1,15 @@
 // Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. A lost response or a restart may send
-// a record twice; shards drop duplicates. A record stays until a replica has applied it, because NATS may lose records that it has
-// accepted.
+// a record twice; shards drop duplicates. A record stays until replicas have applied it and had time to write it to their disks,
+// because NATS may lose records that it has accepted.
 //
-//   spool   │ applied │ accepted by NATS │ to be sent │
+//   spool   trimmed │ applied │ accepted by NATS │ to be sent │
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { markSpooled } from '../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../cluster/ports.ts'
-import { logAfterMs, retryMs } from '../membership/timers.ts'
+import { logAfterMs, recentMs, retryMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type SpoolDependencies = Readonly<{
@@ -34,6 +34,8 @@ type ShardPosition = {
   /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
   sent: number
   applied: Offset
+  /** Spool offset of the last record that was removed. */
+  trimmed: Offset
   /** Number of records that are being written to the spool, to be sent later. */
   coming: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
@@ -74,7 +76,7 @@ export class Spool {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
-      this.#positions.push({ sent: before, applied: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, next) })
+      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, next) })
       if (this.#waits(next)) this.#begin(next)
     }
     return this.#positions[shard]!
@@ -92,6 +94,11 @@ export class Spool {
   /** Whether replicas have applied all spooled records of a shard. */
   isSettled(shard: ShardId): boolean {
     return this.#of(shard).applied === this.#deps.log.end(shard)
+  }
+
+  /** Whether no spooled record of a shard can be sent again. */
+  isTrimmed(shard: ShardId): boolean {
+    return this.#of(shard).trimmed === this.#deps.log.end(shard)
   }
 
   get isEmpty(): boolean {
@@ -159,14 +166,31 @@ export class Spool {
     return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
   }
 
-  /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly. */
+  /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
   applied(shard: ShardId, offset: Offset): void {
     const position = this.#of(shard)
     const { taken } = position
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
     position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
-    this.#deps.log.trim(shard, position.applied + 1).catch((thrown: unknown) => this.#deps.logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records')) // prettier-ignore
+    const { applied, turn } = position
+    this.#deps.clock.after(recentMs, () => void (position.turn === turn && !this.#stopped && this.#trim(shard, applied)))
+  }
+
+  async #trim(shard: ShardId, offset: Offset): Promise<void> {
+    const { log, logger } = this.#deps
+    const position = this.#of(shard)
+    if (offset <= position.trimmed) return
+    position.trimmed = offset
+    await log
+      .trim(shard, offset + 1)
+      .catch((thrown: unknown) => logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records'))
+  }
+
+  /** Called when NATS has lost a shard's log, before `again`. Recent acks no longer count, because the replicas may have crashed since. */
+  unapply(shard: ShardId): void {
+    const position = this.#of(shard)
+    position.applied = position.trimmed
   }
 
   /** Called when a shard's log has been replaced. Resends all records that no replica has applied. */
@@ -233,6 +257,7 @@ export class Spool {
 
   async close(): Promise<void> {
     this.#stopped = true
+    await Promise.all(this.#positions.map(({ applied }, shard) => this.#trim(shard, applied)))
     await this.#deps.log.close()
   }
 }

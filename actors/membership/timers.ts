@@ -23,6 +23,11 @@ export const settledMs = 10_000
 assert(partitionedMs < unresponsiveMs, 'a partitioned leader must notice before another node replaces it')
 assert(ackGraceMs < settledMs, 'a former leader must stop sending acks before queries trust the new one')
 
+// Durability
+
+/** How long a writer keeps acked records, because replicas write them to disk with a delay (received-records.ts). */
+export const recentMs = 10_000
+
 // Waiting for other nodes
 
 /** For a response that normally comes at once, and that the caller can do without. */

@@ -66,6 +66,8 @@ export type PeerView = Readonly<{
   places?: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
   /** The last offset that the node wrote, that a replica has applied and that the node cannot resend; 0 if none. */
   applied?: readonly Offset[]
+  /** By shard: the offset of this node's last record that a replica has acked. If the log is lost, the node resends such records. */
+  acked?: readonly Offset[]
   /** Whether NATS has just confirmed the end of the log. */
   isSure?: readonly boolean[]
   /** Whether NATS has lost the log, and the node has yet to determine where its replica continues. */

@@ -2,6 +2,7 @@
 // read many times a second. RUNS=… runs that many seeds, from SEED=… on.
 import { writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
+import { writeEveryMs } from '../../actors/hive/received-records.ts'
 import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -84,6 +85,16 @@ async function race(seed) {
   const child = 1 + rng.below(2)
   while (world.nats.stream(child).isMissing) await clock.advance(2)
   const faults = drawFaults(rng, 1 + rng.below(2), 0, 20_000, 1, kinds).map((fault) => ({ ...fault, atMs: rng.below(50) }))
+  // The exception of docs/reliability.md: the writer and both replicas lose power, and NATS loses its storage
+  const crash = faults.find(({ kind }) => kind === 'more nodes crash than there are copies')
+  if (crash !== undefined && faults.some(({ kind }) => kind === 'NATS loses its storage')) {
+    const fromMs = clock.nowMs() + crash.atMs - writeEveryMs - 50
+    const isDurable = (timeMs) => timeMs < fromMs
+    clock.after(crash.atMs + 1, () => {
+      for (const { all, readable } of [crash.who, crash.other].map((name) => acked.get(name)))
+        for (const times of [all, readable]) times.length = times.findLastIndex(isDurable) + 1
+    })
+  }
   scheduleFaults(world, faults)
   await clock.advance(500)
   pauseMs = 1_500

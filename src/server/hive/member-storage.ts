@@ -143,6 +143,7 @@ export class MemberStorage implements HivePart {
       parentOf: (child) => this.#replicas?.parentOf(child) ?? 'waiting',
       joined: () => this.#replicas?.joined(),
       appliedTo: (shard) => this.#log.appliedTo(shard),
+      ackedTo: (shard) => this.#log.ackedTo(shard),
       newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (...replica) => this.#isTorn(...replica),
     })

@@ -30,7 +30,7 @@ it('series that a new replica does not know are announced again', async () => {
     return { kind: 'ok', offset: at }
   }
   const log = new HiveLog({ append, expect() {} }, clock)
-  log.keepIn({ isSettled: () => true, holds: () => false, applied() {}, keep: async () => ({}) })
+  log.keepIn({ isTrimmed: () => true, holds: () => false, applied() {}, keep: async () => ({}) })
   const appender = new LogAppender({
     log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 1_000, outstandingBytesMax: 1 << 20,
     resendsFrom: () => Infinity, announceAgain: (shard) => log.announceAgain(shard),

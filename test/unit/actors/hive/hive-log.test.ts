@@ -73,3 +73,35 @@ it.each([
   expect((await newer).kind).toBe(fullMs === 0 ? 'spooled' : 'ok')
   expect(taken).toEqual([1, 2, 3])
 })
+
+// A: acked at once. S: spooled during an outage, and acked afterwards. W: waits in the spool when the log is lost.
+it.each(['AW', 'AAWW', 'S', 'SW', 'ASAW', 'SASAS'])('gives a new log all recent records in order: %s', async (history) => {
+  const clock = simulatedClock(1.7e12)
+  const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
+  let [isDown, offset, lastSequence] = [false, 0, 0]
+  let applied = []
+  const append = async (_, bytes, { sequence }) => {
+    if (isDown) return { kind: 'unavailable', why: '' }
+    if (sequence > lastSequence) applied.push(bytes[99])
+    lastSequence = Math.max(lastSequence, sequence)
+    const at = ++offset
+    clock.after(1, () => hiveLog.applied(0, at))
+    return { kind: 'ok', offset: at }
+  }
+  const hiveLog = new HiveLog({ append, expect: () => {} }, clock)
+  const send = (...given) => hiveLog.send(...given)
+  hiveLog.keepIn(new Spool({ log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: async () => {}, clock, logger: silentLogger, send }))
+  hiveLog.use(0, 1)
+  for (const [i, kind] of Array.from(history).entries()) {
+    isDown = kind !== 'A'
+    void hiveLog.append(0, new Uint8Array(100).fill(i + 1, 99), { publisher: 1, sequence: i + 1 })
+    await clock.advance(kind === 'A' ? 10 : 1_000)
+    isDown = kind === 'W'
+    await clock.advance(600)
+  }
+  ;[isDown, offset, lastSequence, applied] = [false, 2 ** 32, 0, []]
+  hiveLog.use(0, 2 ** 32)
+  await clock.advance(15_000)
+  expect(applied).toEqual(Array.from(history, (_, i) => i + 1))
+  expect(log.first(0)).toBe(log.end(0) + 1)
+})

@@ -27,11 +27,32 @@ it.each([
   let isDropped = false
   const save = async () => ((isDropped = replica.includes('dropped')), true)
   const parts = { membership, log, clock, logger, random: { next: () => 0 }, request: away, save }
-  const changes = new LogChanges({ ...parts, appliedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
+  const changes = new LogChanges({ ...parts, appliedTo: () => 0, ackedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
   void changes.continueLog(0, { log: 1, offset: 50 }, () => isDropped)
   await clock.advance(300_000)
   changes.stop()
   expect(changed.logs?.map(({ base, owed }) => [base, owed.nodes])).toEqual(
     isWanted ? [[50, row.ready.filter((node) => node !== 1)]] : undefined,
   )
+})
+
+// The table names a new log that continues this replica, but NATS has no stream for it.
+it.each([
+  ['the other replica has not read from it', [1, 2], { log: 1, offset: 50 }, true],
+  ['the other replica has read from it', [1, 2], { log: 2 ** 32, offset: 2 ** 32 + 5 }, false],
+  ['the other replica is down', [1, 2], null, false],
+  ['this node is a learner', [2], { log: 1, offset: 50 }, false],
+])('creates the stream of a new log if %s: %j', async (_, ready, position, isCreated) => {
+  const clock = simulatedClock()
+  const row = { ready, learning: ready.includes(1) ? [] : [1], logs: [{ first: 2 ** 32, base: 50 }] }
+  const membership = { number: 1, table: { rows: [row], nodes: [], revision: 1 }, isPartitioned: false, isAlive: () => false }
+  const created = []
+  const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false, restart: async (_, first) => created.push(first) }
+  const request = position === null ? away : async () => ({ places: [position] })
+  const parts = { membership, log, clock, request, ackedTo: () => 0, begins: async () => {}, joined: () => {} }
+  const changes = new LogChanges(parts)
+  void changes.continueLog(0, { log: 1, offset: 50 }, () => false)
+  await clock.advance(1_500)
+  changes.stop()
+  expect(created).toEqual(isCreated ? [2 ** 32] : [])
 })
