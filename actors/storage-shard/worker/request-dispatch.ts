@@ -51,16 +51,24 @@ export class RequestDispatcher {
 
   /** @param isBusy whether another request runs, further up the call stack. */
   take(request: WorkerRequest, isBusy: boolean): void {
-    if (!isBusy && this.#waiting.length === 0) return this.#begin(request)
+    if (!isBusy && this.#waiting.length === 0) return this.#beginNow(request)
     this.#waiting.splice(this.#placeOf(request), 0, request)
     if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
   }
 
-  /** A rule's request passes those of clients, each of which may take long until its first pause. */
+  /** The port delivers messages in order. After a long request they are all taken at once, so that records and rules can pass the rest. */
+  #beginNow(request: WorkerRequest): void {
+    const { ports, setup, takeMessages } = this.#deps
+    const startMs = ports.clock.monotonicMs()
+    this.#begin(request)
+    if (request.op !== closeWorker.name && ports.clock.monotonicMs() - startMs > setup.sliceMs) takeMessages()
+  }
+
+  /** A rule's request passes all others, each of which may take long until its first pause. */
   #placeOf({ reservation }: WorkerRequest): number {
     const { pool } = this.#deps.memory
     if (!pool.isOfRule(reservation)) return this.#waiting.length
-    return this.#waiting.findLastIndex((other) => other.reservation === 0 || pool.isOfRule(other.reservation)) + 1
+    return this.#waiting.findLastIndex((other) => pool.isOfRule(other.reservation)) + 1
   }
 
   readonly #beginNext = (): void => {

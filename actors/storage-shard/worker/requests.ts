@@ -4,12 +4,11 @@ import { HintedRecords } from './hinted-records.ts'
 import { smallest } from '../../../src/base/extremes.ts'
 import { limitUsage } from './limit-usage.ts'
 import type { Handlers, RequestContext, WorkerState } from './state.ts'
-import { compareLabels, compareText, labelsKey, type Labels } from '../../../src/model/labels.ts'
+import { compareLabels, compareText, type Labels } from '../../../src/model/labels.ts'
 import { packLabels } from '../../../src/model/packed-labels.ts'
 import { compileMatchers, type CompiledMatcher } from '../../../src/model/matching.ts'
 import { SampleColumns, type SeriesSource } from '../../../src/model/samples.ts'
-import type { Histogram } from '../../../src/model/histogram.ts'
-import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
+import { isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { cardinality } from '../../../src/tsdb/head/cardinality.ts'
 import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../../src/tsdb/head/metadata.ts'
@@ -18,6 +17,7 @@ import { selectSeries } from '../../../src/tsdb/head/select.ts'
 import { endedSeries, openChunks, staleSeries } from '../../../src/tsdb/head/series-counts.ts'
 import { writeLabelSets } from '../shared/label-sets-json.ts'
 import { chunksOf } from './chunks.ts'
+import { latestOf } from './latest.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
 import { WrittenResponse } from './written-response.ts'
 import type { WorkerStatus, MaintainResponse } from '../shared/worker-protocol.ts'
@@ -28,7 +28,6 @@ import { isForeign } from './block-owners.ts'
 import { linkShardFiles } from '../shared/shard-files.ts'
 import type {
   Holds,
-  LatestResponse,
   ListResponse,
   Operations,
   RangeRequest,
@@ -41,7 +40,7 @@ import type {
 import type { LastSamples } from '../../../src/rules/querying.ts'
 import { queryRequests, type QueryOperation } from '../../query/worker-query.ts'
 import type { MemoryAccount } from '../../../src/base/query-memory/account.ts'
-import { copiedBytes, labelSetBytes } from '../../../src/base/query-memory/estimate.ts'
+import { copiedBytes } from '../../../src/base/query-memory/estimate.ts'
 import { sharedPageBytes } from '../../../src/base/shared-pages.ts'
 import { SeriesList } from './series-list.ts'
 
@@ -113,7 +112,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     },
     latest(request, context) {
       for (const matchers of request.matchers) queried.exported(matchers)
-      return { body: latest(source(context), request, context.memory) }
+      return latestOf(state, request, context)
     },
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
     samples(request, context) {
@@ -150,41 +149,6 @@ function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: Sele
     else endBefore = Math.min(endBefore, minTime)
   }
   return { stamp, startAfter, startUntil, endFrom, endBefore }
-}
-
-/** The newest sample of every series in the range, unless the series has ended. */
-function latest(source: SeriesSource, { matchers, startMs, endMs }: SelectRequest, memory: MemoryAccount): LatestResponse {
-  const labels: Labels[] = []
-  const times: number[] = []
-  const values: number[] = []
-  const histograms: (Histogram | null)[] = []
-  const seen = new Set<string>()
-  const columns = new SampleColumns()
-  for (const selector of matchers) {
-    const set = source.select({ matchers: selector, startMs, endMs })
-    for (let i = 0; i < set.length; i++) {
-      set.read(i, columns)
-      const last = columns.length - 1
-      if (last < 0 || isStaleAt(columns.bits, last)) continue
-      const own = set.labels(i)
-      const key = labelsKey(own)
-      if (seen.has(key)) continue
-      const histogram = columns.histograms?.[last] ?? null
-      if (histogram !== null && isStale(histogram.sum)) continue
-      memory.reserve(labelSetBytes(own) + key.length + copiedBytes(own) + 2 * copiedBytes(histogram))
-      seen.add(key)
-      labels.push(own)
-      times.push(columns.times[last]!)
-      values.push(columns.values[last]!)
-      histograms.push(histogram)
-    }
-  }
-  return {
-    labels,
-    times: Float64Array.from(times),
-    values: Float64Array.from(values),
-    histograms: histograms.some((histogram) => histogram !== null) ? histograms : null,
-  }
 }
 
 /** The newest float of every series in the range, even if it is a staleness marker. */
