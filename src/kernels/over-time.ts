@@ -51,6 +51,7 @@ export function edgeTime(frame: WindowFrame, from: number, to: number, last: boo
  */
 export function extremeOverTime(frame: WindowFrame, from: number, to: number, sign: 1 | -1, asTime: boolean): void {
   const { times, values, lo, hi, out, present, base, indexes: queue } = frame
+  if (frame.steps === 1 || frame.rangeMs <= frame.stepMs) return separateExtremes(frame, from, to, sign, asTime)
   let head = 0 // queue[head, tail): candidates, best first
   let tail = 0
   let added = from < to ? lo[from]! : 0
@@ -61,8 +62,7 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
     for (; added < b; added++) {
       const value = values[added]! * sign
       if (value !== value) continue
-      // A newer sample replaces an older one with the same value, because the time of the last one is wanted
-      while (tail > head && !(values[queue[tail - 1]!]! * sign > value)) tail--
+      while (tail > head && replaces(value, values[queue[tail - 1]!]! * sign, asTime)) tail--
       queue[tail++] = added
     }
     while (head < tail && queue[head]! < a) head++
@@ -70,6 +70,31 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
     if (a === b) continue
     if (asTime) out[base + k] = times[head < tail ? queue[head]! : b - 1]! / 1000
     else out[base + k] = head < tail ? values[queue[head]!]! : NaN
+    present[base + k] = 1
+  }
+}
+
+/** Of equal values, the time of the last one counts, but the value of the first one. That matters for 0 and −0. */
+function replaces(newer: number, older: number, asTime: boolean): boolean {
+  return asTime ? newer >= older : newer > older
+}
+
+/** Fast path of `extremeOverTime` for windows that do not overlap. */
+function separateExtremes(frame: WindowFrame, from: number, to: number, sign: 1 | -1, asTime: boolean): void {
+  const { times, values, lo, hi, out, present, base } = frame
+  for (let k = from; k < to; k++) {
+    let at = lo[k]!
+    const b = hi[k]!
+    if (at === b) continue
+    while (at < b - 1 && values[at] !== values[at]) at++
+    let best = values[at]! * sign
+    for (let i = at + 1; i < b; i++) {
+      const value = values[i]! * sign
+      if (!replaces(value, best, asTime)) continue
+      best = value
+      at = i
+    }
+    out[base + k] = asTime ? times[at]! / 1000 : best === best ? values[at]! : NaN
     present[base + k] = 1
   }
 }

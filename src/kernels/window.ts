@@ -51,7 +51,7 @@ export class WindowFrame {
 
 /**
  * Window bounds: lo[k] = first sample with time > end_k − rangeMs, hi[k] = first sample with time > end_k, end_k = firstEndMs + k · stepMs.
- * O(samples + steps); with few steps O(steps · log samples).
+ * O(steps) for a regular series, otherwise O(steps · log samples).
  */
 export function windowBounds(
   times: Float64Array,
@@ -65,21 +65,29 @@ export function windowBounds(
 ): void {
   let a = 0
   let b = 0
-  const search = length > 32 * steps
+  let strideOfA = 0
+  let strideOfB = 0
   for (let k = 0; k < steps; k++) {
     const end = firstEndMs + k * stepMs
-    const start = end - rangeMs
-    if (search) {
-      a = firstAfter(times, a, length, start)
-      b = firstAfter(times, Math.max(a, b), length, end)
-    } else {
-      while (a < length && times[a]! <= start) a++
-      if (b < a) b = a
-      while (b < length && times[b]! <= end) b++
-    }
-    lo[k] = a
-    hi[k] = b
+    strideOfA = firstAfterNear(times, a, length, end - rangeMs, a + strideOfA) - a
+    strideOfB = firstAfterNear(times, b, length, end, b + strideOfB) - b
+    lo[k] = a += strideOfA
+    hi[k] = b += strideOfB
   }
+}
+
+/** If a guess is wrong by more samples than this, a binary search follows. */
+export const guessErrorMax = 4
+
+/** Like `firstAfter`, with a guess ≥ from. Most series are regular, so that each step advances by about as many samples as the last one. */
+function firstAfterNear(times: Float64Array, from: number, to: number, limit: number, guess: number): number {
+  let i = guess < to ? guess : to
+  for (let error = 0; error <= guessErrorMax; error++) {
+    if (i < to && times[i]! <= limit) i++
+    else if (i > from && times[i - 1]! > limit) i--
+    else return i
+  }
+  return firstAfter(times, from, to, limit)
 }
 
 /** Index of the first time > limit in [from, to); `to` if there is none. */
@@ -94,7 +102,7 @@ export function firstAfter(times: Float64Array, from: number, to: number, limit:
 
 /**
  * The newest sample of every step within the lookback: at[k] = index of the last time in (t − lookbackMs, t] with t = firstMs + k · stepMs,
- * or −1. O(samples + steps); with few steps O(steps · log samples).
+ * or −1. Costs as much as `windowBounds`.
  */
 export function newestSamples(
   times: Float64Array,
@@ -106,11 +114,11 @@ export function newestSamples(
   at: Int32Array,
 ): void {
   let next = 0
-  const search = length > 32 * steps
+  let stride = 0
   for (let k = 0; k < steps; k++) {
     const t = firstMs + k * stepMs
-    if (search) next = firstAfter(times, next, length, t)
-    else while (next < length && times[next]! <= t) next++
+    stride = firstAfterNear(times, next, length, t, next + stride) - next
+    next += stride
     at[k] = next > 0 && times[next - 1]! > t - lookbackMs ? next - 1 : -1
   }
 }

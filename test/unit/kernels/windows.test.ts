@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { countEvents, extrapolatedGrowth } from '../../../src/kernels/counter.ts'
 import { extremeOverTime, quantileOverTime, sumOverTime, varianceOverTime } from '../../../src/kernels/over-time.ts'
-import { newestSamples, windowBounds, WindowFrame } from '../../../src/kernels/window.ts'
+import { guessErrorMax, newestSamples, windowBounds, WindowFrame } from '../../../src/kernels/window.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 
 type Kind = 'whole' | 'fraction' | 'wild' | 'huge'
@@ -84,11 +84,13 @@ const rows: readonly Row[] = [
   ],
 ]
 
-it.each(rows)('%s of every window', (_name, kernel, plain, digits) => {
+it.each(rows)('%s of every window', (name, kernel, plain, digits) => {
   for (const kind of ['whole', 'fraction', 'wild'] as const)
     for (const [stepMs, rangeMs, length] of [
       [15, 60, 80],
       [100, 40, 60],
+      [60, 60, 200], // the widest windows that do not overlap
+      [60, 61, 200],
       [1, 3000, 300], // windows that overlap so much that sums go by blocks
       [7, 0.5, 50],
     ] as const) {
@@ -107,6 +109,7 @@ it.each(rows)('%s of every window', (_name, kernel, plain, digits) => {
           const got = frame.out[3 + k]!
           if (Number.isFinite(want) && digits < 17)
             expect(Math.abs(got - want)).toBeLessThan(10 ** -digits * Math.max(1, Math.abs(want) * 1e3))
+          else if (name === 'max' || name === 'min') expect([kind, k, got]).toEqual([kind, k, want])
           else expect([kind, k, got + 0]).toEqual([kind, k, want + 0])
         }
       }
@@ -138,6 +141,31 @@ it('growth does not depend on where windows begin within a run of resets', () =>
     const toStart = Math.min((times[a]! - end + 200) / 1000, (sampled * values[a]!) / growth)
     expect(frame.out[3 + k]).toBeCloseTo((growth * (sampled + toStart + (end - times[b - 1]!) / 1000)) / sampled, 9)
   }
+})
+
+it.each([60, 61, 200])('the time of an extreme in windows of %i ms is that of its last sample', (rangeMs) => {
+  const { times, values } = series('wild', 400, 5)
+  const frame = frameOf(times, values, 60, rangeMs, 90)
+  for (const sign of [1, -1] as const) {
+    extremeOverTime(frame, 0, 90, sign, true)
+    for (let k = 0; k < 90; k++) {
+      let best = frame.lo[k]
+      for (let i = best; i < frame.hi[k]; i++) if (values[i] * sign >= values[best] * sign || Number.isNaN(values[best])) best = i
+      expect(frame.out[3 + k]).toBe(times[best] / 1000)
+    }
+  }
+})
+
+it('finds windows however much the number of samples changes from step to step', () => {
+  const counts = Array.from({ length: guessErrorMax + 3 }, (_, more) => [3, 3 + more, 3, 0]).flat()
+  const times = Float64Array.from(counts.flatMap((count, k) => Array.from({ length: count }, (_, i) => 40 + k * 20 - count + 1 + i)))
+  const upTo = (timeMs: number): number => times.filter((time) => time <= timeMs).length
+  const ends = Array.from({ length: counts.length + 3 }, (_, k) => 40 + k * 20)
+  const { lo, hi } = frameOf(times, times, 20, 40, ends.length)
+  expect([[...lo], [...hi]]).toEqual([ends.map((end) => upTo(end - 40)), ends.map(upTo)])
+  const at = new Int32Array(ends.length)
+  newestSamples(times, times.length, 40, 20, Infinity, ends.length, at)
+  expect([...at]).toEqual(ends.map((end) => upTo(end) - 1))
 })
 
 it('looks back over a left-open window', () => {
