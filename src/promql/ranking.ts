@@ -304,6 +304,9 @@ export function groupQuantile(
   return out
 }
 
+/** Memory of the Map with the rows of a group. */
+const groupRowsBytes = 250
+
 /** count_values: counts the series of a group that have the same value. Gives one series for each value, which is in the label `name`. */
 export function countValues(input: Vector, { grouping, without }: RankedAggregation, name: string, budget: Budget): Vector {
   settleNames(input)
@@ -314,11 +317,26 @@ export function countValues(input: Vector, { grouping, without }: RankedAggregat
   const leave = new Set([...grouping, '__name__', '__type__', '__unit__'])
   const rows = new Map<string, number>()
   const texts = new Map<number, string>()
+  /** For each group, its rows by the text of their value, so that labels are made once for each. */
+  const groups = new Map<string, Map<string, number>>()
+  const grouped = (labels: Labels): Labels => (without ? withoutLabels(labels, leave) : onlyLabels(labels, keep))
+  const rowOf = (labels: Labels): number => {
+    const key = labelsKey(labels)
+    if (!rows.has(key)) {
+      const base = nextRow(out, budget)
+      out.presence.fill(absent, base, base + steps)
+      rows.set(key, out.length)
+      pushRow(out, labels, null, false)
+    }
+    return rows.get(key)!
+  }
   for (let i = 0; i < input.length; i++) {
     const from = i * steps
     budget.tick(steps * 16)
-    let before = ''
-    let row = -1
+    const groupKey = labelsKey(grouped(withLabel(input.labels[i]!, name, '')))
+    if (!groups.has(groupKey)) budget.reserve(groupRowsBytes + groupKey.length)
+    const rowsOfGroup = groups.get(groupKey) ?? new Map<string, number>()
+    groups.set(groupKey, rowsOfGroup)
     for (let k = 0; k < steps; k++) {
       const kind = input.presence[from + k]!
       if (kind === absent) continue
@@ -330,20 +348,8 @@ export function countValues(input: Vector, { grouping, without }: RankedAggregat
         text = known ?? formatFloatF(value)
         if (known === undefined) texts.set(value, text)
       }
-      if (row < 0 || text !== before) {
-        const labeled = withLabel(input.labels[i]!, name, text)
-        const labels = without ? withoutLabels(labeled, leave) : onlyLabels(labeled, keep)
-        const key = labelsKey(labels)
-        const known = rows.get(key)
-        if (known === undefined) {
-          const base = nextRow(out, budget)
-          out.presence.fill(absent, base, base + steps)
-          row = out.length
-          rows.set(key, row)
-          pushRow(out, labels, null, false)
-        } else row = known
-        before = text
-      }
+      let row = rowsOfGroup.get(text)
+      if (row === undefined) rowsOfGroup.set(text, (row = rowOf(grouped(withLabel(input.labels[i]!, name, text)))))
       const cell = row * steps + k
       if (out.presence[cell] === absent) {
         out.presence[cell] = floatSample
