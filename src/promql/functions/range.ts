@@ -539,6 +539,8 @@ export function removeStale(columns: SampleColumns): number {
   const { times, values, bits, startTimes, weights } = columns
   const { length } = columns
   let i = 0
+  // A marker is a NaN, and makes a sum NaN. So four samples need only one test
+  while (i + 4 <= length && !Number.isNaN(values[i]! + values[i + 1]! + (values[i + 2]! + values[i + 3]!))) i += 4
   while (i < length) {
     const value = values[i]!
     if (value !== value && isStaleAt(bits, i)) break

@@ -69,10 +69,9 @@ export class DecodedChunks {
     const { times, bits: own, length } = into
     const bits = slots.pages[Math.floor(slot / slotsPerPage)]!
     const base = (slot % slotsPerPage) * samplesMax * 2
-    let at = length * 2
-    for (let i = base + from * 2, end = base + to * 2; i < end; i++) own[at++] = bits[i]!
-    for (let i = from, n = length; i < to; i++) times[n++] = first + i * step
     const end = length + to - from
+    own.set(bits.subarray(base + from * 2, base + to * 2), length * 2)
+    for (let n = length, time = first + from * step; n < end; n++, time += step) times[n] = time
     into.length = end
     if (into.histograms !== null) for (let i = length; i < end; i++) into.histograms[i] = null
     if (into.startTimes !== null) into.startTimes.fill(0, length, end)
