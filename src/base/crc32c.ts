@@ -20,26 +20,37 @@ function buildTables(): Int32Array {
   return t
 }
 
+/** For fewer bytes, making a DataView costs more than it saves. */
+export const viewBytesMin = 64
+
 /**
  * @param crc the checksum so far (0 at the start), so that parts can be added one after the other.
  * @returns an unsigned 32-bit number.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0): number {
+  if (end - start >= viewBytesMin) return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end, crc)
+  let c = ~crc
+  for (let i = start; i < end; i++) c = tables[(c ^ bytes[i]!) & 255]! ^ (c >>> 8)
+  return ~c >>> 0
+}
+
+/** Like `crc32c`, for a caller that has a view. */
+export function crc32cOfView(view: DataView, start: number, end: number, crc = 0): number {
   const t = tables
   let c = ~crc
   let i = start
   for (const last = end - 8; i <= last; i += 8) {
-    c ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24)
+    const first = c ^ view.getInt32(i, true)
+    const second = view.getInt32(i + 4, true)
+    // The second half comes first, because it need not wait for the previous round
     c =
-      t[1792 + (c & 255)]! ^
-      t[1536 + ((c >>> 8) & 255)]! ^
-      t[1280 + ((c >>> 16) & 255)]! ^
-      t[1024 + (c >>> 24)]! ^
-      t[768 + bytes[i + 4]!]! ^
-      t[512 + bytes[i + 5]!]! ^
-      t[256 + bytes[i + 6]!]! ^
-      t[bytes[i + 7]!]!
+      t[768 + (second & 255)]! ^
+      t[512 + ((second >>> 8) & 255)]! ^
+      t[256 + ((second >>> 16) & 255)]! ^
+      t[second >>> 24]! ^
+      (t[1792 + (first & 255)]! ^ t[1536 + ((first >>> 8) & 255)]!) ^
+      (t[1280 + ((first >>> 16) & 255)]! ^ t[1024 + (first >>> 24)]!)
   }
-  for (; i < end; i++) c = t[(c ^ bytes[i]!) & 255]! ^ (c >>> 8)
+  for (; i < end; i++) c = t[(c ^ view.getUint8(i)) & 255]! ^ (c >>> 8)
   return ~c >>> 0
 }

@@ -61,22 +61,42 @@ export class SampleColumns {
   }
 }
 
-export type SelectQuery = Readonly<{
-  matchers: readonly Matcher[]
-  /** Closed range in ms. */
-  startMs: number
-  endMs: number
+/** The closed ranges [end − widthMs, end] that the steps of a query look at, with end = firstEndMs + k · stepMs. */
+export type StepWindows = Readonly<{ firstEndMs: number; stepMs: number; widthMs: number }>
+
+/** What a query does not need. A source may use this to save work, or ignore it. */
+export type SelectHints = Readonly<{
   /** Whether only the newest sample of each series is needed, so that `read` may omit the others. */
   newestOnly?: boolean
   /** Whether only the number of samples is needed, so that `read` may give one that stands for many, with their number as its weight. */
   countsOnly?: boolean
+  /** Only samples within these windows are needed, so that `read` may omit those between them. */
+  windows?: StepWindows | null
   /** Whether the series may be in any order, because sorting them takes time. */
   inAnyOrder?: boolean
   /** Names of all labels that are needed; `labels` may omit the others. */
-  names?: readonly string[]
-  /** Called with the amount of work while labels are searched, which may take long. It throws if the result is not needed any more. */
-  tick?: (work: number) => void
+  names?: readonly string[] | null
 }>
+
+export type SelectQuery = SelectHints &
+  Readonly<{
+    matchers: readonly Matcher[]
+    /** Closed range in ms. */
+    startMs: number
+    endMs: number
+    /** Called with the amount of work while labels are searched, which may take long. It throws if the result is not needed any more. */
+    tick?: (work: number) => void
+  }>
+
+/** The start of the first window that ends at or after a time. */
+export function nextWindowStart({ firstEndMs, stepMs, widthMs }: StepWindows, timeMs: number): number {
+  return firstEndMs + Math.ceil((timeMs - firstEndMs) / stepMs) * stepMs - widthMs
+}
+
+/** The end of the last window that starts at or before a time. */
+export function lastWindowEnd({ firstEndMs, stepMs, widthMs }: StepWindows, timeMs: number): number {
+  return firstEndMs + Math.floor((timeMs + widthMs - firstEndMs) / stepMs) * stepMs
+}
 
 /**
  * The series that a selector has found, without duplicates, in the order of their creation if this is known.

@@ -110,7 +110,7 @@ export class WorkerBlocks {
         block,
         minTime: block.meta.minTime,
         maxTime: block.meta.maxTime - 1,
-        select: (matchers, startMs, endMs) => block.selectCompiled(matchers, startMs, endMs),
+        select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
       }))
     const { shardsTotal } = this.#setup
     const hasAll = shards === null && this.#shards.size === shardsTotal && this.#shards.values().every(({ modulus }) => modulus === 1)

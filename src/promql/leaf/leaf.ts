@@ -3,7 +3,7 @@
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
-import type { SampleColumns } from '../../model/samples.ts'
+import type { SampleColumns, StepWindows } from '../../model/samples.ts'
 import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import type { Histogram } from '../../model/histogram.ts'
@@ -119,9 +119,11 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const names = inAnyOrder ? namesLookedAt(leaf) : null
   const isClassic = leaf.features.nativeAsClassic === true
   const countsOnly = work.kind === 'range' && steps === 1 && !isClassic && countingFunctions.has(work.call.func)
+  // Both of these make a sample depend on earlier ones, which may lie between the windows
+  const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
   const from = isClassic ? withNativeAsClassic(source, budget) : source
   const tick = (work: number): void => budget.tick(work)
-  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, inAnyOrder, tick, ...(names !== null && { names }) })
+  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, windows, inAnyOrder, names, tick })
   const columns = new Columns()
   const held = budget.current
   stats.series = set.length
@@ -140,6 +142,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
       set.read(i, columns)
       if (columns.length > 0) rows.add(set.labels(i), columns, isInOrder ? null : (set.createdUs?.(i) ?? null))
       else budget.tick(16)
+      if (windows !== null) budget.tick(steps * workOfWindow)
       if (budget.takePause()) yield
     }
     rows.finish(result)
@@ -176,6 +179,20 @@ function lookTimes(leaf: Leaf): { firstMs: number; stepMs: number } {
     ? { firstMs: leaf.grid.startMs - leaf.shiftMs, stepMs: leaf.grid.stepMs }
     : { firstMs: leaf.fixedMs, stepMs: 0 }
 }
+
+/** The windows of a leaf's steps if there is time between them that no step looks at; otherwise null. */
+function separateWindows(leaf: Leaf): StepWindows | null {
+  const { work, grid, lookbackMs } = leaf
+  if (work.kind === 'raw' || grid.steps === 1) return null
+  // These modifiers also look at samples around the window
+  if (work.kind === 'range' ? work.call.anchored || work.call.smoothed : work.mode === 'smoothed') return null
+  const { firstMs, stepMs } = lookTimes(leaf)
+  const widthMs = work.kind === 'range' ? work.call.rangeMs : lookbackMs
+  return widthMs < stepMs ? { firstEndMs: firstMs, stepMs, widthMs } : null
+}
+
+/** To reach a window, a source decodes about this many samples that it does not return. */
+const workOfWindow = 32
 
 /** Initial size of a vector whose size has not been estimated, because growing copies it. */
 const cellsAtFirst = 1 << 20

@@ -4,13 +4,16 @@
 //
 // The CRC covers encoding and data. A chunk is referenced by (number of the segment from 0) × 2^32 + its offset.
 import { ByteWriter } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
+import { crc32cOfView } from '../../base/crc32c.ts'
 import type { Steps } from '../../base/steps.ts'
+import type { SampleColumns } from '../../model/samples.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { isChunkEncoding } from '../chunks/decode.ts'
-import { corrupt } from './corrupt.ts'
+import { chunkEncoding, decodeChunk, isChunkEncoding } from '../chunks/decode.ts'
+import { decodeXorWithin } from '../chunks/xor.ts'
+import { corrupt, decodeAt } from './corrupt.ts'
 import { FileWriter } from './file-writer.ts'
 import { type PageCache, PagedFile } from './pages.ts'
+import { bufferBytes, ReadBuffer, type ReadBuffers } from './read-buffers.ts'
 
 export type { ChunkData } from '../chunks/encode.ts'
 
@@ -20,6 +23,10 @@ export const segmentBytesDefault = 512 << 20
 /** Larger than a chunk of 65,535 samples can be. */
 const chunkBytesMax = 64 << 20
 const refUnit = 4294967296
+const lengthBytesMax = 5
+const checksumBytes = 4
+/** Reading this much takes hardly longer than reading one chunk, and is enough for nearly all chunks. */
+export const readBytesMin = 4 << 10
 
 export class ChunkSegmentsWriter {
   readonly #disk: Disk
@@ -76,7 +83,7 @@ export class ChunkSegmentsWriter {
   #cut(): FileWriter {
     if (this.#file !== null) this.#full.push(this.#file)
     this.#segment++
-    const file = new FileWriter(this.#disk, `${this.#directory}/${String(this.#segment + 1).padStart(6, '0')}`)
+    const file = new FileWriter(this.#disk, `${this.#directory}/${segmentName(this.#segment)}`)
     file.u32(magic)
     file.u32(1 << 24)
     this.#file = file
@@ -90,6 +97,12 @@ export class ChunkSegmentsReader {
   /** Encoding of the chunk that was read last. */
   encoding = 0
   readonly #foreignEncoding: number
+  readonly #directory: string
+  readonly #buffers: ReadBuffers
+  /** The data of the chunk that was read last is [#start, #end) in this buffer. */
+  #buffer = new ReadBuffer()
+  #start = 0
+  #end = 0
 
   /** @param foreignEncoding encoding of chunks that only the caller can decode; 0: there are none. */
   constructor(disk: Disk, cache: PageCache, directory: string, foreignEncoding = 0) {
@@ -99,47 +112,35 @@ export class ChunkSegmentsReader {
     this.#files = names.map((name) => new PagedFile(disk, cache, `${directory}/${name}`))
     this.#checked = names.map(() => false)
     this.#directory = directory
+    this.#buffers = cache.buffers
   }
-  readonly #directory: string
 
   get sizeBytes(): number {
     return this.#files.reduce((sum, file) => sum + file.size, 0)
   }
 
-  /** File and offset of a chunk, for errors. */
-  place(ref: number): { path: string; offset: number } {
-    const segment = Math.floor(ref / refUnit)
-    return { path: this.#files[segment]?.path ?? `${this.#directory}/${String(segment + 1).padStart(6, '0')}`, offset: ref % refUnit }
+  /**
+   * The chunk's data, as a view that must not be changed and stays valid. Sets `encoding`. Throws STORAGE_CORRUPT.
+   * @param lastRef the last of the following chunks that the caller may need, so that one read of the file fetches many of them.
+   */
+  read(ref: number, lastRef: number): Uint8Array {
+    this.#load(ref, lastRef)
+    this.#buffer.isShared = true
+    return this.#buffer.bytes.subarray(this.#start, this.#end)
   }
 
-  /** The chunk's data, as a view that must not be changed. Sets `encoding`. Throws STORAGE_CORRUPT. */
-  read(ref: number): Uint8Array {
-    const segment = Math.floor(ref / refUnit)
-    const offset = ref % refUnit
-    const file = this.#files[segment]
-    if (file === undefined) throw corrupt(this.place(ref).path, offset, 'the segment is missing')
-    if (!this.#checked[segment]) this.#checkHeader(file, segment)
-    // For most chunks, the first read is enough
-    let bytes = file.readUpTo(offset, 1024)
-    let length = 0
-    let at = 0
-    for (let scale = 1; ; scale *= 128) {
-      if (at >= bytes.length || at === 5) throw corrupt(file.path, offset, 'no chunk begins here')
-      const byte = bytes[at++]!
-      length += (byte & 0x7f) * scale
-      if (byte < 0x80) break
+  /** Like `read`, but appends the chunk's samples with times in [startMs, endMs] to `into`. */
+  decode(ref: number, lastRef: number, startMs: number, endMs: number, into: SampleColumns): void {
+    this.#load(ref, lastRef)
+    const { bytes, view } = this.#buffer
+    try {
+      if (this.encoding === chunkEncoding.xor) decodeXorWithin(bytes, view, this.#start, this.#end - this.#start, startMs, endMs, into)
+      else decodeChunk(this.encoding, bytes.subarray(this.#start, this.#end), startMs, endMs, into)
+    } catch (thrown) {
+      decodeAt(this.#files[Math.floor(ref / refUnit)]!.path, ref % refUnit, () => {
+        throw thrown
+      })
     }
-    if (length > chunkBytesMax) throw corrupt(file.path, offset, `a chunk of ${length} bytes`)
-    const size = at + 1 + length + 4
-    if (size > bytes.length) bytes = file.read(offset, size)
-    const end = at + 1 + length
-    const stored = ((bytes[end]! << 24) | (bytes[end + 1]! << 16) | (bytes[end + 2]! << 8) | bytes[end + 3]!) >>> 0
-    if (crc32c(bytes, at, end) !== stored) throw corrupt(file.path, offset, 'checksum of the chunk does not match')
-    const encoding = bytes[at]!
-    if (!isChunkEncoding(encoding) && (encoding === 0 || encoding !== this.#foreignEncoding))
-      throw corrupt(file.path, offset, `chunk encoding ${encoding} is unknown`)
-    this.encoding = encoding
-    return bytes.subarray(at + 1, end)
   }
 
   /** Opens all files, so that they can be read even after they are removed. */
@@ -151,11 +152,53 @@ export class ChunkSegmentsReader {
     for (const file of this.#files) file.close()
   }
 
+  /** Finds a chunk in the buffer, or reads it there, and checks it. */
+  #load(ref: number, lastRef: number): void {
+    const segment = Math.floor(ref / refUnit)
+    const offset = ref - segment * refUnit
+    const file = this.#files[segment]
+    if (file === undefined) throw corrupt(`${this.#directory}/${segmentName(segment)}`, offset, 'the segment is missing')
+    if (!this.#checked[segment]) this.#checkHeader(file, segment)
+    const aheadBytes = Math.min(bufferBytes, Math.max(0, lastRef - ref) + readBytesMin)
+    // The smallest chunk is longer than the longest length
+    this.#need(file, offset, lengthBytesMax, aheadBytes)
+    let length = 0
+    let lengthBytes = 0
+    for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 128) {
+      if (lengthBytes === lengthBytesMax) throw corrupt(file.path, offset, 'no chunk begins here')
+      byte = this.#buffer.bytes[offset - this.#buffer.start + lengthBytes++]!
+      length += (byte & 0x7f) * scale
+    }
+    if (length > chunkBytesMax) throw corrupt(file.path, offset, `a chunk of ${length} bytes`)
+    this.#need(file, offset, lengthBytes + 1 + length + checksumBytes, aheadBytes)
+    const { bytes, view, start } = this.#buffer
+    const at = (offset - start + lengthBytes) | 0
+    const end = (at + 1 + length) | 0
+    if (crc32cOfView(view, at, end) !== view.getUint32(end)) throw corrupt(file.path, offset, 'checksum of the chunk does not match')
+    const encoding = bytes[at]!
+    if (!isChunkEncoding(encoding) && (encoding === 0 || encoding !== this.#foreignEncoding))
+      throw corrupt(file.path, offset, `chunk encoding ${encoding} is unknown`)
+    this.encoding = encoding
+    this.#start = at + 1
+    this.#end = end
+  }
+
+  /** Makes sure that the buffer has `length` bytes from `offset` on. If they have to be read, reads `aheadBytes` if the file has them. */
+  #need(file: PagedFile, offset: number, length: number, aheadBytes: number): void {
+    if (this.#buffer.has(file, offset, length)) return
+    file.need(offset, length)
+    this.#buffer = this.#buffers.of(file)
+    this.#buffer.fill(file, offset, Math.max(length, Math.min(aheadBytes, file.size - offset)))
+  }
+
   #checkHeader(file: PagedFile, segment: number): void {
-    const bytes = file.read(0, headerBytes)
-    const view = new DataView(bytes.buffer, bytes.byteOffset, headerBytes)
+    const view = new DataView(file.readDirect(0, headerBytes).buffer)
     if (view.getUint32(0) !== magic) throw corrupt(file.path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
-    if (bytes[4] !== 1) throw corrupt(file.path, 4, `chunk segment version ${bytes[4]} is not supported`)
+    if (view.getUint8(4) !== 1) throw corrupt(file.path, 4, `chunk segment version ${view.getUint8(4)} is not supported`)
     this.#checked[segment] = true
   }
+}
+
+function segmentName(segment: number): string {
+  return String(segment + 1).padStart(6, '0')
 }

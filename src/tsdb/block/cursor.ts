@@ -37,6 +37,21 @@ export class Cursor {
   }
   /** Reads a variable-length integer of at most 2^53 − 1. */
   uvarint(): number {
+    // Fast path: up to four bytes, in integer arithmetic
+    const { bytes } = this
+    let { at } = this
+    if (at + 4 > this.end) return this.#longUvarint()
+    let byte = bytes[at++]!
+    let value = byte & 0x7f
+    for (let shift = 7; byte >= 0x80; shift += 7) {
+      if (shift === 28) return this.#longUvarint()
+      byte = bytes[at++]!
+      value |= (byte & 0x7f) << shift
+    }
+    this.at = at
+    return value
+  }
+  #longUvarint(): number {
     let value = 0
     let scale = 1
     for (;;) {
@@ -53,7 +68,8 @@ export class Cursor {
   /** Reads a signed variable-length integer within ±2^53. */
   varint(): number {
     const value = this.uvarint()
-    return value % 2 === 0 ? value / 2 : -(value + 1) / 2
+    const half = Math.floor(value / 2)
+    return value === half * 2 ? half : -half - 1
   }
   /** Reads a length, then returns a view of as many bytes. */
   blob(): Uint8Array {

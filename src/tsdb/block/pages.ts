@@ -1,9 +1,10 @@
-// Reads block files at random through a page cache. All files share one limit in bytes, so memory is bounded whatever is queried.
-// Pages are dropped by the second-chance rule:
-// a page at the front of the queue that was used since it got there moves to the end once more.
+// Reads block files at random through a cache. It holds pages of files, and values that were decoded from them, such as the list of a
+// label's values. All files share one limit in bytes, so memory is bounded whatever is queried.
+// Entries are dropped by the second-chance rule: one at the front of the queue that was used since it got there moves to the end once more.
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'
+import { ReadBuffers } from './read-buffers.ts'
 
 export const pageBytes = 32 << 10
 /** Longer reads bypass the cache, because they would push out everything else. */
@@ -11,18 +12,29 @@ const directReadBytes = 8 * pageBytes
 /** A file has at most this many pages, so that file and page fit into one number. */
 const pagesPerFileMax = 2 ** 24
 
-interface Page {
-  readonly bytes: Uint8Array
+/** A decoded value may take this part of the cache, so that those of many blocks fit beside each other. */
+const decodedShareMax = 1 / 16
+
+/** The part of the budget that is for reading chunks. */
+const buffersShare = 1 / 4
+
+interface Entry {
+  readonly value: unknown
+  readonly sizeBytes: number
   used: boolean
 }
 
 export class PageCache {
+  /** For chunks, which are not cached. */
+  readonly buffers: ReadBuffers
   readonly #budgetBytes: number
-  readonly #pages = new Map<number, Page>()
+  /** Pages have numbers as keys, and decoded values strings. */
+  readonly #entries = new Map<number | string, Entry>()
   #bytes = 0
   #files = 0
   constructor(budgetBytes: number) {
-    this.#budgetBytes = Math.max(budgetBytes, 4 * pageBytes)
+    this.buffers = new ReadBuffers(budgetBytes * buffersShare)
+    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare), 4 * pageBytes)
   }
   get residentBytes(): number {
     return this.#bytes
@@ -32,34 +44,50 @@ export class PageCache {
   }
   page(file: PagedFile, index: number): Uint8Array {
     const key = file.id * pagesPerFileMax + index
-    const known = this.#pages.get(key)
-    if (known !== undefined) {
-      known.used = true
-      return known.bytes
-    }
+    const known = this.#find(key)
+    if (known !== undefined) return known as Uint8Array
     const bytes = file.readDirect(index * pageBytes, Math.min(pageBytes, file.size - index * pageBytes))
-    this.#pages.set(key, { bytes, used: false })
-    this.#bytes += bytes.length
-    while (this.#bytes > this.#budgetBytes && this.#pages.size > 1) {
-      const [oldest, page] = this.#pages.entries().next().value!
-      this.#pages.delete(oldest)
-      if (page.used) {
-        page.used = false
-        this.#pages.set(oldest, page)
-      } else this.#bytes -= page.bytes.length
-    }
+    this.#add(key, bytes, bytes.length)
     return bytes
   }
-  /** Drops the pages of a closed file. */
-  drop(file: PagedFile): void {
+  /** See `PagedFile.decoded`. */
+  decoded<T>(file: PagedFile, name: string, sizeBytes: number, decode: () => T): T | null {
+    if (sizeBytes > this.#budgetBytes * decodedShareMax) return null
+    const key = `${file.id} ${name}`
+    const known = this.#find(key)
+    if (known !== undefined) return known as T
+    const value = decode()
+    this.#add(key, value, sizeBytes)
+    return value
+  }
+  /** Drops the pages of a closed file, and the decoded values with these names. */
+  drop(file: PagedFile, names: Iterable<string>): void {
     const first = file.id * pagesPerFileMax
     const count = Math.ceil(file.size / pageBytes)
-    for (let index = 0; index < count; index++) {
-      const page = this.#pages.get(first + index)
-      if (page === undefined) continue
-      this.#bytes -= page.bytes.length
-      this.#pages.delete(first + index)
+    for (let index = 0; index < count; index++) this.#remove(first + index)
+    for (const name of names) this.#remove(`${file.id} ${name}`)
+    this.buffers.drop(file)
+  }
+  #find(key: number | string): unknown {
+    const entry = this.#entries.get(key)
+    if (entry !== undefined) entry.used = true
+    return entry?.value
+  }
+  #add(key: number | string, value: unknown, sizeBytes: number): void {
+    this.#entries.set(key, { value, sizeBytes, used: false })
+    this.#bytes += sizeBytes
+    while (this.#bytes > this.#budgetBytes && this.#entries.size > 1) {
+      const [oldest, entry] = this.#entries.entries().next().value!
+      this.#entries.delete(oldest)
+      if (entry.used) {
+        entry.used = false
+        this.#entries.set(oldest, entry)
+      } else this.#bytes -= entry.sizeBytes
     }
+  }
+  #remove(key: number | string): void {
+    this.#bytes -= this.#entries.get(key)?.sizeBytes ?? 0
+    this.#entries.delete(key)
   }
 }
 
@@ -76,6 +104,7 @@ export class PagedFile {
   readonly size: number
   readonly #disk: PagedFiles
   readonly #cache: PageCache
+  readonly #decodedNames = new Set<string>()
   #file: ReturnType<PagedFiles['open']> | null = null
   constructor(disk: PagedFiles, cache: PageCache, path: string) {
     this.path = path
@@ -108,9 +137,21 @@ export class PagedFile {
   readDirect(offset: number, length: number): Uint8Array {
     this.need(offset, length)
     const out = new Uint8Array(length)
-    const got = this.hold().read(out, offset)
-    if (got < length) throw corrupt(this.path, offset, `${length} bytes wanted, the file ends after ${got}`)
+    this.readInto(out, offset)
     return out
+  }
+  /** Fills `into`, without the cache. Throws STORAGE_CORRUPT if the file is shorter. */
+  readInto(into: Uint8Array, offset: number): void {
+    const got = this.hold().read(into, offset)
+    if (got < into.length) throw corrupt(this.path, offset, `${into.length} bytes wanted, the file ends after ${got}`)
+  }
+  /**
+   * A value that is decoded from the file, and cached under a name. It must not be changed.
+   * @param sizeBytes an estimate of its memory. If it is too large for the cache, nothing is decoded, and the result is null.
+   */
+  decoded<T>(name: string, sizeBytes: number, decode: () => T): T | null {
+    this.#decodedNames.add(name)
+    return this.#cache.decoded(this, name, sizeBytes, decode)
   }
   /** Opens the file, so that it can be read even after it is removed. */
   hold(): Pick<DiskFile, 'read'> {
@@ -122,7 +163,8 @@ export class PagedFile {
     }
   }
   close(): void {
-    this.#cache.drop(this)
+    this.#cache.drop(this, this.#decodedNames)
+    this.#decodedNames.clear()
     this.#file?.close()
     this.#file = null
   }

@@ -1,19 +1,20 @@
 // Reads a block, of Prometheus or of Promhive.
-// Its files are read through a page cache, and each section, series and chunk is checked when it is read.
+// Its index is read through a page cache. Each section, series and chunk is checked when it is read.
 // Damage leads to an error that names file and offset, never to a wrong answer.
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
-import { moveSample, type SampleColumns, type SelectQuery, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
+import { lastWindowEnd, moveSample, nextWindowStart } from '../../model/samples.ts'
+import type { SampleColumns, SelectHints, SelectQuery, SeriesSet, SeriesSource, StepWindows } from '../../model/samples.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { decodeChunk } from '../chunks/decode.ts'
 import type { IdList, LabelIds } from '../../model/label-ids.ts'
+import { valuesOfSeries } from '../index/label-values.ts'
 import { IndexReader, SeriesEntry } from '../index/reader.ts'
 import { selectPostings } from '../index/select.ts'
 import type { ChunkData } from '../chunks/encode.ts'
 import { ChunkSegmentsReader } from './chunk-segments.ts'
-import { corrupt, decodeAt } from './corrupt.ts'
+import { corrupt } from './corrupt.ts'
 import { covers, type Interval, overlapsAny } from './intervals.ts'
 import { type BlockMeta, metaFile, readMeta, writeMeta } from './meta.ts'
 import { type PageCache, PagedFile } from './pages.ts'
@@ -75,22 +76,26 @@ export class BlockReader implements SeriesSource {
    * Throws STORAGE_CORRUPT; BAD_REQUEST for an invalid pattern.
    */
   select(query: SelectQuery): BlockSeriesSet {
-    return this.selectCompiled(compileMatchers(query.matchers), query.startMs, query.endMs)
+    return this.selectCompiled(compileMatchers(query.matchers), query.startMs, query.endMs, query)
   }
 
-  selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number): BlockSeriesSet {
-    if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, new Uint32Array(0), startMs, endMs)
+  selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints: SelectHints = {}): BlockSeriesSet {
+    const range = { startMs, endMs, windows: hints.windows ?? null }
+    if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, new Uint32Array(0), range)
     const found = selectPostings(this.index, matchers)
     // Every series of a block has a chunk in it. So if the whole block is wanted, no series needs to be read
     if (startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1 && this.#tombstones.count === 0)
-      return new BlockSeriesSet(this, found, startMs, endMs)
+      return new BlockSeriesSet(this, found, range)
     const kept = new Uint32Array(found.length)
+    const onlyChunks = new Float64Array(found.length)
     let n = 0
     for (const ref of found) {
-      this.index.series(ref, entry)
-      if (this.#hasChunk(this.#tombstones.of(ref), startMs, endMs)) kept[n++] = ref
+      this.index.series(ref, entry, startMs, endMs)
+      if (!this.#hasChunk(this.#tombstones.of(ref), startMs, endMs)) continue
+      onlyChunks[n] = entry.chunkCount === 1 ? entry.chunkRefs[0]! : severalChunks
+      kept[n++] = ref
     }
-    return new BlockSeriesSet(this, kept.subarray(0, n), startMs, endMs)
+    return new BlockSeriesSet(this, kept.subarray(0, n), range, onlyChunks)
   }
 
   /** Sorted label names of all series, or of those that match. */
@@ -98,10 +103,10 @@ export class BlockReader implements SeriesSource {
     if (matchers.length === 0) return this.index.table.names()
     const symbols = new Set<number>()
     for (const ref of selectPostings(this.index, compileMatchers(matchers))) {
-      this.index.series(ref, entry)
+      this.index.seriesLabels(ref, entry)
       for (let k = 0; k < entry.labelCount * 2; k += 2) symbols.add(entry.symbols[k]!)
     }
-    return this.#texts(symbols)
+    return this.index.symbols.sortedTexts(symbols)
   }
 
   /** Sorted values of a label, of all series or of those that match; at most `limit` (0 = all). */
@@ -115,29 +120,21 @@ export class BlockReader implements SeriesSource {
       }
       return this.index.version === 1 ? out.sort().slice(0, most) : out
     }
-    const symbols = new Set<number>()
-    // Leaves out series without the label, because they add no value
-    const present: Matcher = { name, kind: '!=', value: '' }
-    for (const ref of selectPostings(this.index, compileMatchers([...matchers, present]))) {
-      this.index.series(ref, entry)
-      for (let k = 0; k < entry.labelCount * 2; k += 2) {
-        if (this.index.symbols.lookup(entry.symbols[k]!) === name) symbols.add(entry.symbols[k + 1]!)
-      }
-    }
-    return this.#texts(symbols).slice(0, most)
+    if (this.index.table.valueCount(name) === 0) return []
+    return valuesOfSeries(this.index, name, selectPostings(this.index, compileMatchers(matchers))).slice(0, most)
   }
 
   /** Chunks of a series that overlap the closed range and are not completely deleted, as they are on disk. */
   chunksOf(ref: number, startMs: number, endMs: number): ChunkData[] {
-    this.index.series(ref, entry)
+    this.index.series(ref, entry, startMs, endMs)
     const deleted = this.#tombstones.of(ref)
     const out: ChunkData[] = []
     const { minTimes, maxTimes, chunkRefs, chunkCount } = entry
     for (let i = 0; i < chunkCount; i++) {
       const minTime = minTimes[i]!
       const maxTime = maxTimes[i]!
-      if (maxTime < startMs || minTime > endMs || covers(deleted, minTime, maxTime)) continue
-      const bytes = this.chunks.read(chunkRefs[i]!)
+      if (covers(deleted, minTime, maxTime)) continue
+      const bytes = this.chunks.read(chunkRefs[i]!, chunkRefs[chunkCount - 1]!)
       out.push({ encoding: this.chunks.encoding, minTime, maxTime, bytes })
     }
     return out
@@ -147,37 +144,42 @@ export class BlockReader implements SeriesSource {
   idReader(ids: LabelIds): (ref: number, into: IdList) => void {
     const read = this.index.idReader(ids)
     return (ref, into) => {
-      this.index.series(ref, entry)
+      this.index.seriesLabels(ref, entry)
       read(entry, into)
     }
   }
 
   labelsOf(ref: number): Labels {
-    this.index.series(ref, entry)
+    this.index.seriesLabels(ref, entry)
     return this.index.labels(entry)
   }
 
-  /** Appends the samples of a series in the closed range, without deleted ones. */
-  readSeries(ref: number, startMs: number, endMs: number, into: SampleColumns): void {
-    this.index.series(ref, entry)
+  /**
+   * Appends the samples of a series in the closed range, without deleted ones.
+   * @param windows if given, chunks between them are skipped, and others are decoded only up to the end of their last window.
+   */
+  readSeries(ref: number, startMs: number, endMs: number, into: SampleColumns, windows: StepWindows | null = null): void {
+    this.index.series(ref, entry, startMs, endMs)
     const deleted = this.#tombstones.of(ref)
     const { minTimes, maxTimes, chunkRefs, chunkCount } = entry
     for (let i = 0; i < chunkCount; i++) {
       const minTime = minTimes[i]!
       const maxTime = maxTimes[i]!
-      if (maxTime < startMs || minTime > endMs || (deleted.length > 0 && covers(deleted, minTime, maxTime))) continue
-      const chunk = this.chunks.read(chunkRefs[i]!)
+      const fromMs = windows === null ? startMs : Math.max(startMs, nextWindowStart(windows, minTime))
+      if (fromMs > maxTime || (deleted.length > 0 && covers(deleted, minTime, maxTime))) continue
+      const toMs = windows === null ? endMs : Math.min(endMs, lastWindowEnd(windows, maxTime))
       const from = into.length
-      try {
-        decodeChunk(this.chunks.encoding, chunk, startMs, endMs, into)
-      } catch (thrown) {
-        const { path, offset } = this.chunks.place(chunkRefs[i]!)
-        decodeAt(path, offset, () => {
-          throw thrown
-        })
-      }
+      this.chunks.decode(chunkRefs[i]!, chunkRefs[chunkCount - 1]!, fromMs, toMs, into)
       if (deleted.length > 0 && overlapsAny(deleted, minTime, maxTime)) dropDeleted(into, from, deleted)
     }
+  }
+
+  /** Like `readSeries`, for a series of which only this chunk overlaps the range. Does not read the index. */
+  readOnlyChunk(ref: number, chunkRef: number, startMs: number, endMs: number, into: SampleColumns): void {
+    const from = into.length
+    this.chunks.decode(chunkRef, chunkRef, startMs, endMs, into)
+    const deleted = this.#tombstones.of(ref)
+    if (deleted.length > 0) dropDeleted(into, from, deleted)
   }
 
   /**
@@ -242,37 +244,39 @@ export class BlockReader implements SeriesSource {
     }
     return false
   }
-
-  #texts(symbols: Iterable<number>): string[] {
-    // Symbols are sorted by their texts, and so are their offsets in version 1
-    return Array.from(
-      [...symbols].sort((a, b) => a - b),
-      (symbol) => this.index.symbols.lookup(symbol),
-    )
-  }
 }
 
 /** Shared by all blocks. It is filled and used within one call. */
 const entry = new SeriesEntry()
 
+type ReadRange = Readonly<{ startMs: number; endMs: number; windows: StepWindows | null }>
+
+const severalChunks = -1
+
 export class BlockSeriesSet implements SeriesSet {
   /** Series references, ascending. This is also the order of their labels. */
   readonly refs: Uint32Array
   readonly #block: BlockReader
-  readonly #startMs: number
-  readonly #endMs: number
-  constructor(block: BlockReader, refs: Uint32Array, startMs: number, endMs: number) {
+  readonly #range: ReadRange
+  readonly #onlyChunks: Float64Array | null
+  /**
+   * @param onlyChunks for each series, the reference of its only chunk in the range, or `severalChunks`.
+   * An instant query would otherwise spend more time on the series' list of chunks than on the one that it needs.
+   */
+  constructor(block: BlockReader, refs: Uint32Array, range: ReadRange, onlyChunks: Float64Array | null = null) {
     this.refs = refs
     this.#block = block
-    this.#startMs = startMs
-    this.#endMs = endMs
+    this.#range = range
+    this.#onlyChunks = onlyChunks
   }
   get length(): number {
     return this.refs.length
   }
   /** The series of this set that pass. */
   filtered(passes: (ref: number) => boolean): BlockSeriesSet {
-    return new BlockSeriesSet(this.#block, this.refs.filter(passes), this.#startMs, this.#endMs)
+    const isKept = Uint8Array.from(this.refs, (ref) => Number(passes(ref)))
+    const kept = (_: number, index: number): boolean => isKept[index] === 1
+    return new BlockSeriesSet(this.#block, this.refs.filter(kept), this.#range, this.#onlyChunks?.filter(kept))
   }
   labels(index: number): Labels {
     return this.#block.labelsOf(this.refs[index]!)
@@ -287,7 +291,10 @@ export class BlockSeriesSet implements SeriesSet {
   }
   /** Like `read`, but adds to what `into` holds. */
   append(index: number, into: SampleColumns): void {
-    this.#block.readSeries(this.refs[index]!, this.#startMs, this.#endMs, into)
+    const { startMs, endMs, windows } = this.#range
+    const chunkRef = this.#onlyChunks?.[index] ?? severalChunks
+    if (chunkRef === severalChunks) this.#block.readSeries(this.refs[index]!, startMs, endMs, into, windows)
+    else this.#block.readOnlyChunk(this.refs[index]!, chunkRef, startMs, endMs, into)
   }
 }
 

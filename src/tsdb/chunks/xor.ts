@@ -136,6 +136,11 @@ export function decodeXorWithin(
         const last = Math.min(count, i + Math.min(12, Math.clz32(window) >>> 1))
         position += (last - i) * 2
         if (position > end) throw broken(`sample ${last - 1} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
+        const lastTime = time + (last - i) * delta
+        if (delta >= 0 && lastTime < startMs && lastTime <= endMs) {
+          time = lastTime
+          i = last
+        }
         for (; i < last; i++) {
           time += delta
           if (time > endMs) break samples

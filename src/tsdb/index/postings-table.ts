@@ -1,5 +1,6 @@
 // The postings offset table of an index, which leads from a label pair to its posting list. The table stays in the file.
-// Memory holds the position of every 32nd value of each name. Tables of version 1 are not sorted, and are kept in memory as a whole.
+// Memory holds the position of every 32nd value of each name, and the page cache the values of names that were listed recently.
+// Tables of version 1 are not sorted, and are kept in memory as a whole.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { compareBytes, Cursor } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
@@ -9,12 +10,19 @@ import { tableText } from './symbols.ts'
 
 const stride = 32
 const lookAheadBytes = 4096
+/** Memory of a cached value, in addition to its text. */
+const cachedValueBytes = 100
 
 interface Name {
   /** File offsets of the entries 0, 32, 64, … of a name. */
   places: number[]
   count: number
+  /** Size of its entries in the file. */
+  bytes: number
 }
+
+/** A label value, and the file offset of its posting list. */
+export type TableValue = readonly [value: string, offset: number]
 
 export class PostingsTable {
   readonly #file: PagedFile
@@ -36,7 +44,7 @@ export class PostingsTable {
     const stream = new SectionStream(file, offset + 4, this.#end)
     stream.ensure(4).skip(4)
     let lastName: Uint8Array = new Uint8Array(0)
-    let entry: Name = { places: [], count: 0 }
+    let entry: Name = { places: [], count: 0, bytes: 0 }
     this.#names.set('', entry)
     for (let i = 0; i < count; i++) {
       const position = stream.position
@@ -48,7 +56,7 @@ export class PostingsTable {
       if (compareBytes(name, lastName) !== 0) {
         const text = tableText(stream.cursor, name)
         lastName = name
-        entry = this.#names.get(text) ?? { places: [], count: 0 }
+        entry = this.#names.get(text) ?? { places: [], count: 0, bytes: 0 }
         this.#names.set(text, entry)
       }
       if (this.#unsorted !== null) {
@@ -57,6 +65,7 @@ export class PostingsTable {
         this.#unsorted.set(text, values.set(tableText(stream.cursor, value), offsetOfList))
       } else if (entry.count % stride === 0) entry.places.push(position)
       entry.count++
+      entry.bytes += stream.position - position
     }
     stream.verify('postings table')
   }
@@ -96,15 +105,18 @@ export class PostingsTable {
     return -1
   }
 
-  /** All values of a name with the file offsets of their posting lists, sorted by their bytes (not in version 1). */
-  *values(name: string): Generator<[value: string, offset: number]> {
-    if (this.#unsorted !== null) {
-      yield* this.#unsorted.get(name) ?? []
-      return
-    }
+  /** All values of a name, sorted by their bytes (not in version 1). A list that is too long for the cache is read while it is iterated. */
+  values(name: string): Iterable<TableValue> {
+    if (this.#unsorted !== null) return this.#unsorted.get(name) ?? []
     const entry = this.#names.get(name)
-    if (entry === undefined || entry.count === 0) return
-    const stream = new SectionStream(this.#file, entry.places[0]!, this.#end)
+    if (entry === undefined || entry.count === 0) return []
+    const sizeBytes = entry.count * cachedValueBytes + entry.bytes
+    return this.#file.decoded(name, sizeBytes, () => Array.from(this.#readValues(entry))) ?? this.#readValues(entry)
+  }
+
+  *#readValues(entry: Name): Generator<TableValue> {
+    const start = entry.places[0]!
+    const stream = new SectionStream(this.#file, start, start + entry.bytes)
     for (let i = 0; i < entry.count; i++) {
       stream.ensure(1).u8()
       stream.blob()

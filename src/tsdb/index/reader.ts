@@ -87,7 +87,7 @@ export class IndexReader {
     const count = this.#cursor.u32be()
     if (length !== 4 + count * 4) throw corrupt(this.path, offset, `a posting list of ${length} bytes claims ${count} series`)
     const bytes = file.read(offset + 4, length + 4)
-    this.#check(bytes, length, offset + 4, 'posting list')
+    this.#check(bytes, 0, length, offset + 4, 'posting list')
     const out = new Uint32Array(count)
     for (let i = 0, at = 4; i < count; i++, at += 4) {
       out[i] = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
@@ -107,12 +107,48 @@ export class IndexReader {
     return offset === -1 ? new Uint32Array(0) : this.postings(offset)
   }
 
-  /** Reads one series into `into`. Throws STORAGE_CORRUPT. */
-  series(reference: number, into: SeriesEntry): void {
-    const { path } = this
-    const offset = this.version === 1 ? reference : reference * seriesAlign
-    let bytes = this.#file.readUpTo(offset, seriesReadBytes)
+  /** Reads one series into `into`, with those of its chunks that overlap the closed range. Throws STORAGE_CORRUPT. */
+  series(reference: number, into: SeriesEntry, startMs = -Infinity, endMs = Infinity): void {
+    this.seriesLabels(reference, into)
     const cursor = this.#cursor
+    const chunks = cursor.uvarint()
+    if (chunks * 3 > cursor.remaining) throw cursor.fail(`${chunks} chunks in ${cursor.remaining} bytes`)
+    into.reserveChunks(chunks)
+    const { minTimes, maxTimes, chunkRefs } = into
+    let count = 0
+    let maxTime = 0
+    let chunkRef = 0
+    for (let i = 0; i < chunks; i++) {
+      const minTime = i === 0 ? cursor.varint() : maxTime + cursor.uvarint()
+      // Times are stored as unsigned differences, so all further chunks are later
+      if (minTime > endMs) break
+      maxTime = minTime + cursor.uvarint()
+      chunkRef = i === 0 ? cursor.uvarint() : chunkRef + cursor.varint()
+      if (maxTime < startMs) continue
+      minTimes[count] = minTime
+      maxTimes[count] = maxTime
+      chunkRefs[count++] = chunkRef
+    }
+    into.chunkCount = count
+  }
+
+  /** Like `series`, without any chunks. */
+  seriesLabels(reference: number, into: SeriesEntry): void {
+    const cursor = this.#entryOf(reference)
+    const labels = cursor.uvarint()
+    if (labels * 2 > cursor.remaining) throw cursor.fail(`${labels} labels in ${cursor.remaining} bytes`)
+    into.reserveLabels(labels)
+    into.labelCount = labels
+    into.chunkCount = 0
+    for (let i = 0; i < labels * 2; i++) into.symbols[i] = cursor.uvarint()
+  }
+
+  /** Checks the entry of a series, and sets the cursor to its content. */
+  #entryOf(reference: number): Cursor {
+    const offset = this.version === 1 ? reference : reference * seriesAlign
+    const { path } = this
+    const cursor = this.#cursor
+    let bytes = this.#file.readUpTo(offset, seriesReadBytes)
     cursor.reset(bytes, path, offset)
     const length = cursor.uvarint()
     const start = cursor.at
@@ -121,27 +157,9 @@ export class IndexReader {
       cursor.reset(bytes, path, offset)
       cursor.at = start
     }
-    this.#check(bytes.subarray(start), length, offset + start, 'series')
+    this.#check(bytes, start, start + length, offset + start, 'series')
     cursor.end = start + length
-    const labels = cursor.uvarint()
-    if (labels * 2 > cursor.remaining) throw cursor.fail(`${labels} labels in ${cursor.remaining} bytes`)
-    into.reserveLabels(labels)
-    into.labelCount = labels
-    for (let i = 0; i < labels * 2; i++) into.symbols[i] = cursor.uvarint()
-    const chunks = cursor.uvarint()
-    if (chunks * 3 > cursor.remaining) throw cursor.fail(`${chunks} chunks in ${cursor.remaining} bytes`)
-    into.reserveChunks(chunks)
-    into.chunkCount = chunks
-    let time = 0
-    let chunkRef = 0
-    for (let i = 0; i < chunks; i++) {
-      const minTime = i === 0 ? cursor.varint() : time + cursor.uvarint()
-      time = minTime + cursor.uvarint()
-      chunkRef = i === 0 ? cursor.uvarint() : chunkRef + cursor.varint()
-      into.minTimes[i] = minTime
-      into.maxTimes[i] = time
-      into.chunkRefs[i] = chunkRef
-    }
+    return cursor
   }
 
   labels(entry: SeriesEntry): Labels {
@@ -163,15 +181,16 @@ export class IndexReader {
     }
   }
 
-  #check(bytes: Uint8Array, length: number, offset: number, what: string): void {
-    const stored = ((bytes[length]! << 24) | (bytes[length + 1]! << 16) | (bytes[length + 2]! << 8) | bytes[length + 3]!) >>> 0
-    if (crc32c(bytes, 0, length) !== stored) throw corrupt(this.path, offset, `checksum of the ${what} does not match`)
+  /** Compares the CRC of the bytes [start, end) with the four bytes behind them. @param offset where they are in the file. */
+  #check(bytes: Uint8Array, start: number, end: number, offset: number, what: string): void {
+    const stored = ((bytes[end]! << 24) | (bytes[end + 1]! << 16) | (bytes[end + 2]! << 8) | bytes[end + 3]!) >>> 0
+    if (crc32c(bytes, start, end) !== stored) throw corrupt(this.path, offset, `checksum of the ${what} does not match`)
   }
 
   #readToc(): Toc {
     const start = this.#file.size - tocBytes
     const bytes = this.#file.read(start, tocBytes)
-    this.#check(bytes, tocBytes - 4, start, 'table of contents')
+    this.#check(bytes, 0, tocBytes - 4, start, 'table of contents')
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     const [symbols, series, labelIndices, labelIndicesTable, postings, postingsTable] = Array.from({ length: 6 }, (_, i) => {
       const offset = view.getUint32(i * 8) * 4294967296 + view.getUint32(i * 8 + 4)

@@ -126,7 +126,7 @@ function filterSeries(index: IndexReader, series: Uint32Array, tests: readonly C
   const out = new Uint32Array(series.length)
   let n = 0
   outer: for (const ref of series) {
-    index.series(ref, entry)
+    index.seriesLabels(ref, entry)
     for (let t = 0; t < tests.length; t++) {
       if (!passes(index, tests[t]!, verdicts[t]!)) continue outer
     }

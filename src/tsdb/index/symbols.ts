@@ -52,6 +52,11 @@ export class Symbols {
     return text
   }
 
+  /** The texts of some symbols, sorted by their bytes. References have the same order, also in version 1. */
+  sortedTexts(references: Iterable<number>): string[] {
+    return Array.from(Uint32Array.from(references).sort(), (reference) => this.lookup(reference))
+  }
+
   *all(): Generator<string> {
     const stream = new SectionStream(this.#file, this.#start, this.#end)
     stream.ensure(4).skip(4)

@@ -4,7 +4,7 @@ import { forgetResets } from '../../model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Labels } from '../../model/labels.ts'
-import { SampleColumns, type SelectQuery, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
+import { SampleColumns, type SelectHints, type SelectQuery, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
 import { growTo } from '../../base/grow-column.ts'
 import type { Head } from '../head/head.ts'
 import { readCount, readInOrder, readNewest, readSeries } from '../head/read.ts'
@@ -25,15 +25,7 @@ export interface SeriesPart {
   readonly isElsewhere?: boolean
   /** True for samples that the storage has yet to receive. Any stored sample with the same time counts instead. */
   readonly isPending?: boolean
-  select(
-    matchers: readonly CompiledMatcher[],
-    startMs: number,
-    endMs: number,
-    newestOnly?: boolean,
-    inAnyOrder?: boolean,
-    names?: readonly string[],
-    countsOnly?: boolean,
-  ): PartSet
+  select(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints?: SelectHints): PartSet
 }
 
 /**
@@ -60,7 +52,7 @@ export function headPart(head: Head, { view = null, shards = null }: SourceScope
     get maxTime() {
       return head.maxTime
     },
-    select: (matchers, startMs, endMs, newestOnly = false, inAnyOrder = false, names, countsOnly = false) => {
+    select: (matchers, startMs, endMs, { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {}) => {
       const whole = countsOnly ? readCount : newestOnly ? readNewest : readSeries
       const read = only === 'late' ? readLate : only === 'timely' ? readTimely : whole
       const selection = selected(head, matchers, shards, inAnyOrder, only === 'late')
@@ -71,7 +63,7 @@ export function headPart(head: Head, { view = null, shards = null }: SourceScope
         length: found.length,
         isInCreationOrder,
         createdUs: (index) => head.created[found[index]!]!,
-        labels: names === undefined ? allLabels : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
+        labels: names === null ? allLabels : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
         idReader: (ids) => headIds(head, found, ids),
         read: (index, into) => {
           into.clear()
@@ -136,12 +128,12 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
   const whole = [headPart(head, scope)]
   const [late, timely] = [headPart(head, scope, 'late'), headPart(head, scope, 'timely')]
   const select = (query: SelectQuery, compiled: readonly CompiledMatcher[]): PartSet => {
-    const { endMs, newestOnly, inAnyOrder, names } = query
+    const { endMs, inAnyOrder } = query
     const startOf = ({ isElsewhere = false }: SeriesPart): number => (isElsewhere ? query.startMs : Math.max(query.startMs, fromMs))
     const sets: PartSet[] = []
     const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
     // Samples of several parts may have the same times, and then count once
-    const countsOnly = query.countsOnly === true && others.length === 0
+    const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
     // Later parts win, so they are in the reverse order of their arrival: samples in blocks came before late samples
     const [pending, stored] = [others.filter(({ isPending }) => isPending === true), others.filter(({ isPending }) => isPending !== true)]
     for (const part of [
@@ -150,7 +142,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     ]) {
       const startMs = startOf(part)
       if (part.minTime > endMs || part.maxTime < startMs) continue
-      const set = part.select(compiled, startMs, endMs, newestOnly, inAnyOrder, names, countsOnly)
+      const set = part.select(compiled, startMs, endMs, hints)
       if (set.length > 0) sets.push(set)
     }
     if (sets.length === 1) return sets[0]!

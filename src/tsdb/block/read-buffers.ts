@@ -1,0 +1,70 @@
+// Reusable buffers for reading chunks. Chunks are not cached: a long query reads more of them than any cache holds, and the operating
+// system caches the files anyway. A file keeps its buffer for a while, because a query reads several blocks in turn, and the chunks of the
+// next series usually follow those of the last one.
+import { lookAheadBytes } from '../chunks/xor.ts'
+
+/** The size up to which a buffer grows. Only a single chunk may be larger, and has its memory until the next read. */
+export const bufferBytes = 64 << 10
+
+type File = Readonly<{ readInto(into: Uint8Array, offset: number): void }>
+
+/** Holds the bytes [start, end) of a file at the beginning of `bytes`. They are followed by at least `lookAheadBytes` others. */
+export class ReadBuffer {
+  file: File | null = null
+  start = 0
+  end = 0
+  bytes = new Uint8Array(0)
+  view = new DataView(this.bytes.buffer)
+  /** To be set by a reader that keeps views of `bytes`. The next read then uses new memory. */
+  isShared = false
+
+  has(file: File, offset: number, length: number): boolean {
+    return this.file === file && offset >= this.start && offset + length <= this.end
+  }
+
+  fill(file: File, offset: number, length: number): void {
+    const size = this.bytes.length - lookAheadBytes
+    if (this.isShared || size < length || size > bufferBytes) {
+      const capacity = this.isShared ? length : Math.max(length, Math.min(bufferBytes, length * 2))
+      this.bytes = new Uint8Array(capacity + lookAheadBytes)
+      this.view = new DataView(this.bytes.buffer)
+      this.isShared = false
+    }
+    this.file = null // in case the read fails
+    file.readInto(this.bytes.subarray(0, length), offset)
+    this.file = file
+    this.start = offset
+    this.end = offset + length
+  }
+}
+
+export class ReadBuffers {
+  readonly #buffers = new Map<File, ReadBuffer>()
+  readonly #countMax: number
+
+  constructor(budgetBytes: number) {
+    this.#countMax = Math.max(1, Math.floor(budgetBytes / bufferBytes))
+  }
+
+  /** The buffer of a file. If it has none, it gets a new one, or that of the file that has had one for the longest time. */
+  of(file: File): ReadBuffer {
+    const buffers = this.#buffers
+    let buffer = buffers.get(file)
+    if (buffer !== undefined) return buffer
+    if (buffers.size < this.#countMax) buffer = new ReadBuffer()
+    else {
+      const [oldest, taken] = buffers.entries().next().value!
+      buffers.delete(oldest)
+      buffer = taken
+    }
+    buffers.set(file, buffer)
+    return buffer
+  }
+
+  /** Frees the buffer of a closed file. */
+  drop(file: File): void {
+    const buffer = this.#buffers.get(file)
+    if (buffer !== undefined) buffer.file = null
+    this.#buffers.delete(file)
+  }
+}

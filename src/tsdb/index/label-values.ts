@@ -1,0 +1,56 @@
+// Finds the values that some series of an index have for a label. Reads either the series or the posting lists of the label's values,
+// whichever is less work.
+import { type IndexReader, SeriesEntry } from './reader.ts'
+
+/** Reading a series, or opening a posting list, costs about as much as reading this many entries of a list. */
+export const entriesPerRead = 100
+
+const entry = new SeriesEntry()
+
+/** The values, sorted by their bytes. @param series references, ascending. */
+export function valuesOfSeries(index: IndexReader, name: string, series: Uint32Array): string[] {
+  // The table of version 1 is not sorted
+  if (index.version === 1 || !hasShortLists(index, name, series.length)) return valuesInEntries(index, name, series)
+  const out: string[] = []
+  for (const [value, offset] of index.table.values(name)) if (intersects(index.postings(offset), series)) out.push(value)
+  return out
+}
+
+/** Whether all posting lists of a label cost less to read than this number of series. */
+function hasShortLists(index: IndexReader, name: string, seriesCount: number): boolean {
+  let entriesLeft = (seriesCount - index.table.valueCount(name)) * entriesPerRead
+  if (entriesLeft < 0) return false
+  for (const [, offset] of index.table.values(name)) if ((entriesLeft -= index.postingsCount(offset)) < 0) return false
+  return true
+}
+
+function valuesInEntries(index: IndexReader, name: string, series: Uint32Array): string[] {
+  const found = new Set<number>()
+  /** The symbol of the name, once a series with this label has been read. */
+  let nameSymbol = -1
+  for (const ref of series) {
+    index.seriesLabels(ref, entry)
+    const { symbols, labelCount } = entry
+    for (let k = 0; k < labelCount * 2; k += 2) {
+      if (nameSymbol === -1 && index.symbols.lookup(symbols[k]!) === name) nameSymbol = symbols[k]!
+      if (symbols[k] === nameSymbol) found.add(symbols[k + 1]!)
+    }
+  }
+  return index.symbols.sortedTexts(found)
+}
+
+/** Whether two ascending lists have a number in common. Searches the longer one, which may be much longer. */
+function intersects(a: Uint32Array, b: Uint32Array): boolean {
+  if (a.length > b.length) return intersects(b, a)
+  let low = 0
+  for (const wanted of a) {
+    for (let high = b.length; low < high;) {
+      const middle = (low + high) >>> 1
+      if (b[middle]! < wanted) low = middle + 1
+      else high = middle
+    }
+    if (low === b.length) return false
+    if (b[low] === wanted) return true
+  }
+  return false
+}
