@@ -9,7 +9,6 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../free-port.ts'
-import { exampleRequests, writeExampleBlocks } from './first-queries.ts'
 
 /** @param target the directory dist/ next to src/. */
 export async function compile(target: string): Promise<void> {
@@ -31,8 +30,6 @@ export async function compile(target: string): Promise<void> {
     const configuration = join(directory, 'prometheus.yml')
     const address = `127.0.0.1:${await freePort()}`
     writeFileSync(configuration, configurationOf(address))
-    const startMs = Date.now()
-    writeExampleBlocks(`${directory}/data`, startMs)
 
     const serve = async (end: NodeJS.Signals, keeps: boolean): Promise<void> => {
       const flags = [`--config.file=${configuration}`, `--storage.tsdb.path=${directory}/data`, `--web.listen-address=${address}`]
@@ -40,8 +37,7 @@ export async function compile(target: string): Promise<void> {
       const ended = exitOf(server)
       const scrapes = `http://${address}/api/v1/query?query=${encodeURIComponent('count_over_time(up[1m]) > 2')}`
       await until(server, async () => (await (await fetch(scrapes)).text()).includes('"value"'))
-      for (const path of ['/api/v1/label/job/values', ...(keeps ? exampleRequests(startMs) : [])])
-        await fetch(`http://${address}${path}`).catch(() => null)
+      await fetch(`http://${address}/api/v1/label/job/values`).catch(() => null)
       if (keeps) await keepWorker(server)
       server.kill(end)
       await ended
