@@ -3,11 +3,12 @@
 //
 //   requester ── request on bus.<subject> ─────────────────────────────────────────────▶ all subscribers
 //             ◀─ responses, then end or failure, on reply.<requester>.<one|many>.<n> ─── responder
-//             ── order: the number of responses read, or 0 to cancel ──────────────────▶ responder
+//             ── order: the number of messages read, or 0 to cancel ──────────────────▶ responder
 //
 // Responders that reply later are cancelled. If the requester cancels before any response has arrived, the order goes to all nodes.
+// A response may take several messages (response-parts.ts); flow control counts each of them.
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
-import { Packr } from 'msgpackr'
+import { msgpackCodec } from '../../protocols/msgpack.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { requestMany, requestOne, noReply, windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 import { checkSubject } from '../embedded/subjects.ts'
@@ -15,12 +16,19 @@ import type { Bus, BusMessage } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 import { Responder, type Reply } from './responder.ts'
+import { PartJoiner, partsOf, type ResponsePart } from './response-parts.ts'
 
-const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: true })
+const codec = msgpackCodec(true)
 
-/** Acknowledges `taken` responses to the request `question`, or cancels it if `taken` is 0. A null `responder` addresses all. */
+/** Acknowledges `taken` messages in response to the request `question`, or cancels it if `taken` is 0. A null `responder` addresses all. */
 type Order = Readonly<{ question: string; responder: string | null; taken: number }>
-type PendingRequest = { readonly target: ReplyTarget; readonly single: boolean; responder: string | null; unacked: number }
+type PendingRequest = {
+  readonly target: ReplyTarget
+  readonly single: boolean
+  readonly parts: PartJoiner
+  responder: string | null
+  unacked: number
+}
 
 /** @param node a name that is different for every process. */
 export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
@@ -46,15 +54,19 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       pending.delete(requestId)
       return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot send a request: nobody listens'))
     }
-    const response = unpack<Reply>(message)?.value
+    const response = unpack<Reply | ResponsePart>(message)?.value
     if (response === undefined) return
+    const hasData = response.kind === 'answer' || response.kind === 'part'
     if (one === undefined || (one.responder !== null && one.responder !== response.from)) {
-      if (response.kind === 'answer' && !requestId.includes('.one.')) order(requestId, response.from, 0)
+      if (hasData && !requestId.includes('.one.')) order(requestId, response.from, 0)
       return
     }
     one.responder = response.from
-    if (response.kind === 'answer') {
-      one.target.send({ body: response.body })
+    if (response.kind === 'part' ? !one.parts.follows(response) : one.parts.isWaiting)
+      return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))
+    if (hasData) {
+      const whole = response.kind === 'answer' ? response : joined(one.parts, response)
+      if (whole !== null) one.target.send({ body: whole.body })
       if (one.single) return
       // Acknowledges responses in batches, and only while the reader has room, so that a slow reader slows the responder down.
       void one.target.room().then(() => {
@@ -73,7 +85,7 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     if (!link.connected)
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: there is no connection to NATS`, { subject })
     const requestId = `${node}.${single ? 'one' : 'many'}.${++requests}`
-    const one: PendingRequest = { target, single, responder: null, unacked: 0 }
+    const one: PendingRequest = { target, single, parts: new PartJoiner(), responder: null, unacked: 0 }
     pending.set(requestId, one)
     target.onUnwanted(() => {
       // After the only response to a single request, the responder has finished and needs no cancellation.
@@ -128,11 +140,16 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   }
 }
 
+/** Returns the response after its last part, and null before. */
+function joined(parts: PartJoiner, part: ResponsePart): BusMessage | null {
+  const encoded = parts.add(part)
+  return encoded === null ? null : (codec.unpack(encoded) as BusMessage)
+}
+
 /** Sends and decodes msgpack messages. */
 function messaging(link: NatsLink) {
   const { logger } = link.options
-  const publish = (subject: string, value: unknown, reply?: string): void => {
-    const bytes = codec.pack(value)
+  const send = (subject: string, bytes: Uint8Array, reply?: string): void => {
     if (bytes.length > link.payloadBytesMax)
       throw new PromhiveError('TOO_LARGE', `cannot send ${bytes.length} bytes to ${subject}: NATS takes ${link.payloadBytesMax} at most`, {
         subject,
@@ -140,6 +157,18 @@ function messaging(link: NatsLink) {
       })
     // Without a connection the message is dropped: it would arrive late or never, and no sender relies on delivery.
     if (link.connected) link.connection!.publish(subject, bytes, reply === undefined ? {} : { reply })
+  }
+  const publish = (subject: string, value: unknown, reply?: string): void => send(subject, codec.pack(value), reply)
+  /** Returns the number of messages that the reply took. */
+  const publishReply = (subject: string, reply: Reply): number => {
+    const bytes = codec.pack(reply)
+    if (reply.kind !== 'answer' || bytes.length <= link.payloadBytesMax) {
+      send(subject, bytes)
+      return 1
+    }
+    const parts = partsOf(reply.from, bytes, link.payloadBytesMax)
+    for (const part of parts) publish(subject, part)
+    return parts.length
   }
   /** Returns null if the message cannot be decoded, for example because another program sent it. */
   const unpack = <T>(message: Msg): { value: T } | null => {
@@ -150,12 +179,12 @@ function messaging(link: NatsLink) {
       return null
     }
   }
-  return { publish, unpack }
+  return { publish, publishReply, unpack }
 }
 
 /** The responding side of the bus: runs handlers for incoming messages, and applies requesters' orders to their responders. */
 function respondingSide(link: NatsLink, names: HiveNames, node: string) {
-  const { publish, unpack } = messaging(link)
+  const { publishReply, unpack } = messaging(link)
   /** The active responders, by request id and then by responder id. */
   const answering = new Map<string, Map<string, Responder>>()
   let responders = 0
@@ -183,7 +212,7 @@ function respondingSide(link: NatsLink, names: HiveNames, node: string) {
       const responder = new Responder(
         id,
         requestId.includes('.one.'),
-        (given) => publish(to, given),
+        (given) => publishReply(to, given),
         () => {
           workers.delete(id)
           if (workers.size === 0) answering.delete(requestId)

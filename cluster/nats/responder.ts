@@ -12,7 +12,7 @@ export type Reply =
 export class Responder implements ReplyTarget {
   wanted = true
   readonly #id: string
-  readonly #post: (response: Reply) => void
+  readonly #post: (response: Reply) => number
   /** Whether the request takes only one response, rather than a stream of them. */
   readonly #single: boolean
   readonly #done: () => void
@@ -20,8 +20,8 @@ export class Responder implements ReplyTarget {
   readonly #rooms: (() => void)[] = []
   readonly #listeners: (() => void)[] = []
 
-  /** @param post throws if a response can't be sent. */
-  constructor(id: string, single: boolean, post: (response: Reply) => void, done: () => void) {
+  /** @param post returns the number of messages that the response took, and throws if it can't be sent. */
+  constructor(id: string, single: boolean, post: (response: Reply) => number, done: () => void) {
     this.#id = id
     this.#single = single
     this.#post = post
@@ -30,9 +30,8 @@ export class Responder implements ReplyTarget {
 
   send(message: BusMessage): void {
     if (!this.wanted) return
-    this.#ahead++
     try {
-      this.#post({ from: this.#id, kind: 'answer', body: message.body })
+      this.#ahead += this.#post({ from: this.#id, kind: 'answer', body: message.body })
     } catch (thrown) {
       return this.fail(thrown)
     }
@@ -61,9 +60,9 @@ export class Responder implements ReplyTarget {
     else notify()
   }
 
-  /** Called when the requester has read this number of responses. */
-  taken(responses: number): void {
-    this.#ahead -= responses
+  /** Called when the requester has read this number of messages. */
+  taken(messages: number): void {
+    this.#ahead -= messages
     if (this.#ahead < windowMessages) for (const resolve of this.#rooms.splice(0)) resolve()
   }
   /** Marks the request as finished or cancelled, and wakes everything that waits on it. */

@@ -1,9 +1,9 @@
 // The parts of a write batch besides float samples. Each is a list in msgpack, because they are too rare to need columns.
-import { Packr } from 'msgpackr/pack'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { ShardLimits } from '../../src/model/series-limits.ts'
+import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
 
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
@@ -47,8 +47,7 @@ export type WriteBatch = Readonly<{
 export type Announcements = Readonly<{ bytes: Uint8Array; frontCoded: boolean; dated: boolean }>
 
 const nothing = new Uint8Array(0)
-/** `moreTypes` keeps the type of arrays: without it, each bucket of a histogram would be written as one byte. */
-const codec = new Packr({ useRecords: false, moreTypes: true })
+const codec = msgpackCodec()
 
 export function packed(items: readonly unknown[]): Uint8Array {
   return items.length === 0 ? nothing : codec.pack(items)

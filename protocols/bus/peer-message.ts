@@ -1,10 +1,9 @@
 // The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS is down, such as
 // parts of queries and the files of replicas. Requests and responses are msgpack, with columns in binary. Nodes of different versions work
 // together, so the names of kinds and fields must not change.
-import { Packr } from 'msgpackr'
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
-import { keepingNegativeZeros } from './negative-zero.ts'
+import { msgpackCodec } from '../msgpack.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -127,19 +126,16 @@ export type MapsIn<T> =
           ? { [Key in keyof T]-?: MapsIn<T[Key]> }[keyof T]
           : never
 
-const codec = new Packr({ useRecords: false, moreTypes: true })
+const codec = msgpackCodec()
 
 export function encodePeerMessage(message: unknown): Uint8Array {
-  const bytes = codec.pack(keepingNegativeZeros(message))
-  // The codec would keep the buffer of its largest message for ever
-  if (bytes.length > 1 << 20) codec.useBuffer(Buffer.allocUnsafeSlow(8192))
-  return bytes
+  return codec.pack(message)
 }
 
 /** Throws DECODE. The contents are trusted, because the sender knows the hive's secret. */
 export function decodePeerMessage(bytes: Uint8Array): unknown {
   try {
-    return codec.unpack(bytes) as unknown
+    return codec.unpack(bytes)
   } catch (thrown) {
     throw new PromhiveError('DECODE', `cannot read a message of another node: ${messageOf(thrown)}`, { bytes: bytes.length }, thrown)
   }

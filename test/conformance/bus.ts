@@ -191,6 +191,12 @@ export function busConformance(name: string, open: () => Promise<BusWorld>): voi
       expect((body as { doubled: Float64Array }).doubled).toEqual(Float64Array.of(2, 4, NaN))
     })
 
+    test('keeps the sign of zero', async ({ a, b, settle, run }) => {
+      b.subscribe('echo', (message, reply) => reply.send(message))
+      await settle()
+      expect((await run(a.request('echo', { body: [{ value: -0 }] }, 1000))).body).toEqual([{ value: -0 }])
+    })
+
     it.each(['', 'a..b', 'a.*', '>', '.a'])('refuses to send to subject "%s"', async (subject) => {
       const world = await open()
       expect(() => world.a.publish(subject, { body: 0 })).toThrow(/BUG: cannot send/)

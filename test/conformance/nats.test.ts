@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { NatsHive } from '../../cluster/nats/hive.ts'
 import type { AppendOutcome, LogReadFailure } from '../../cluster/ports.ts'
 import { hiveNames } from '../../cluster/nats/names.ts'
+import { responseBytesMax } from '../../cluster/nats/response-parts.ts'
 import { natsNode, newHive } from '../support/nats/hive.ts'
 import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
@@ -38,6 +39,27 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
   busConformance('NATS', async () => {
     const nodes = await two()
     return { a: nodes[0].bus, b: nodes[1].bus, settle: () => settled(nodes), run: (promise) => promise, close: () => closed(nodes) }
+  })
+
+  it('NATS: responses may be larger than a message, up to a limit', async () => {
+    const [a, b] = await two()
+    const textOf = (length: number): string => `${length} `.repeat(length / 4).slice(0, length)
+    b.bus.subscribe('texts', async ({ body }, reply) => {
+      for (const length of body) {
+        reply.send({ body: textOf(length) })
+        await reply.room()
+      }
+      reply.end()
+    })
+    await settled([a, b])
+    const payload = a.link.payloadBytesMax
+    // The largest fills the window of flow control, so the last one arrives only if parts are acknowledged
+    const lengths = [payload - 200, payload, 10, 2 * payload + 1, responseBytesMax - 200, 20]
+    const received = await Array.fromAsync(a.bus.stream('texts', { body: lengths }, 60_000))
+    expect(received.map(({ body }, i) => body === textOf(lengths[i]))).toEqual(lengths.map(() => true))
+    expect((await a.bus.request('texts', { body: [payload] }, 60_000)).body === textOf(payload)).toBe(true)
+    await expect(a.bus.request('texts', { body: [responseBytesMax] }, 60_000)).rejects.toMatchObject({ code: 'TOO_LARGE' })
+    await closed([a, b])
   })
 
   tableConformance('NATS', async () => {

@@ -1,5 +1,5 @@
 // Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes.
-// Answers are divided into messages that are small enough for the NATS servers.
+// Answers are streamed in pieces, so that their size is not limited.
 import { targetKey } from '../../api/prometheus/target-selection.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'

@@ -17,7 +17,7 @@
 // Versions 1 and 2 can be read as well. In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of
 // meta first, with their bytes behind
 // `length u32 │ zeroes to a multiple of 8`; its open chunks have no gaps between them, and its checksum is CRC-32C.
-import { Packr } from 'msgpackr/pack'
+import { msgpackCodec } from '../../../protocols/msgpack.ts'
 import { ByteReader } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -35,7 +35,7 @@ import { unpackPieces } from './snapshot-pack.ts'
 import type { StartState } from './start-runs.ts'
 
 /** Keeps the types of arrays, because the buckets of late histograms are arrays of numbers, not of bytes. */
-export const snapshotCodec = new Packr({ useRecords: false, moreTypes: true })
+export const snapshotCodec = msgpackCodec()
 
 export const snapshotMagic = 0x4e534850
 export const snapshotVersion = 3

@@ -62,7 +62,7 @@ class Rig {
 
   get state(): ShardState {
     const { minTime, maxTime } = this.head
-    const exemplars = [{ series: 0, exemplar: { labels: ['t', '1'], value: 1, timeMs: 5, hasTime: true } }]
+    const exemplars = [{ series: 0, exemplar: { labels: ['t', '1'], value: -0, timeMs: 5, hasTime: true } }]
     const publishers = [{ id: 9, lastSequence: 4, refs: this.refs }]
     return { shard: 0, applied: 7, minTime, maxTime, cutUntil: -Infinity, totals: [1, 2], publishers, exemplars }
   }
@@ -236,4 +236,12 @@ describe('a snapshot whose checksum is good and whose parts do not fit', () => {
   it('is an error with a code', () => {
     expect(() => restoreSnapshot(newHead(rig.disk), fileOf(whole, sections.slice(1)))).toThrow(PromhiveError)
   })
+})
+
+it('a snapshot keeps the sign of zero in exemplars', () => {
+  const rig = new Rig(1)
+  const { head, state } = rig
+  const exemplars = [{ series: rig.refs.find((ref) => ref > 0) - 1, exemplar: state.exemplars[0].exemplar }]
+  const { states } = rig.restored(snapshotBytes(head, { ...state, exemplars }))
+  expect(states[0].exemplars.map(({ exemplar }) => exemplar.value)).toEqual([-0])
 })

@@ -1,0 +1,55 @@
+// A response that is too large for one NATS message travels in parts: slices of its encoding, in order. NATS keeps the order of a
+// connection's messages, but may drop some, so each part has its position.
+import { PromhiveError } from '../../src/base/errors.ts'
+
+/** Half of what a NATS server buffers for a client by default, before it disconnects the client as too slow. */
+export const responseBytesMax = 32 << 20
+/** Room for the other fields of a part. */
+const envelopeBytes = 512
+
+/** Releases up to 0.1 take a reply of an unknown kind for a failure, and report its `code` and `message`. */
+export type ResponsePart = Readonly<{
+  from: string
+  kind: 'part'
+  position: number
+  total: number
+  bytes: Uint8Array
+  code: 'TOO_LARGE'
+  message: string
+}>
+
+/** Throws TOO_LARGE. */
+export function partsOf(from: string, encoded: Uint8Array, payloadBytesMax: number): ResponsePart[] {
+  const total = encoded.length
+  const message = `cannot send a response of ${total} bytes`
+  if (total > responseBytesMax) throw new PromhiveError('TOO_LARGE', `${message}: the limit is ${responseBytesMax}`, { bytes: total })
+  const step = payloadBytesMax - envelopeBytes
+  return Array.from({ length: Math.ceil(total / step) }, (_, i) => {
+    const bytes = encoded.subarray(i * step, (i + 1) * step)
+    return { from, kind: 'part', position: i * step, total, bytes, code: 'TOO_LARGE', message }
+  })
+}
+
+/** Joins the parts of one response after the other. */
+export class PartJoiner {
+  #parts: Uint8Array[] = []
+  #length = 0
+
+  /** Whether a response has begun and is not complete. */
+  get isWaiting(): boolean {
+    return this.#length > 0
+  }
+
+  follows({ position }: ResponsePart): boolean {
+    return position === this.#length
+  }
+
+  /** Returns the encoded response after its last part, and null before. */
+  add({ bytes, total }: ResponsePart): Uint8Array | null {
+    this.#parts.push(bytes)
+    this.#length += bytes.length
+    if (this.#length < total) return null
+    this.#length = 0
+    return Buffer.concat(this.#parts.splice(0))
+  }
+}

@@ -1,0 +1,58 @@
+// MessagePack for records, snapshots and messages between nodes. Nothing else uses msgpackr, because it writes −0 as the integer 0, and
+// PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an ordinary float, which every decoder reads.
+import { addExtension, Packr } from 'msgpackr/pack'
+
+export type Msgpack = Readonly<{ pack(value: unknown): Uint8Array; unpack(bytes: Uint8Array): unknown }>
+
+/** A codec keeps the buffer of its largest message for ever, so a larger one than this is replaced. */
+const keptBytesMax = 1 << 20
+
+/** @param sharesObjects an object that occurs several times in a value is written once. */
+export function msgpackCodec(sharesObjects = false): Msgpack {
+  // `moreTypes` keeps the type of arrays: without it, each bucket of a histogram would be written as one byte
+  const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: sharesObjects })
+  return {
+    pack(value) {
+      const bytes = codec.pack(keepingNegativeZeros(value))
+      if (bytes.length > keptBytesMax) codec.useBuffer(Buffer.allocUnsafeSlow(8192))
+      return bytes
+    },
+    unpack: (bytes) => codec.unpack(bytes) as unknown,
+  }
+}
+
+class NegativeZero {
+  readonly value = -0
+}
+
+type Allocate = (bytes: number) => Readonly<{ targetView: DataView; position: number }>
+const float64 = 0xcb
+
+addExtension({
+  Class: NegativeZero,
+  // Required, but never written or read, because `pack` writes the bytes itself
+  type: 0x2d,
+  unpack: () => -0,
+  pack({ value }: NegativeZero, allocate: Allocate): void {
+    const { targetView, position } = allocate(9)
+    targetView.setUint8(position, float64)
+    targetView.setFloat64(position + 1, value)
+  },
+} as unknown as Parameters<typeof addExtension>[0])
+
+/** Replaces each −0 in arrays and plain objects. Only the parts that contain one are copied. */
+function keepingNegativeZeros(value: unknown): unknown {
+  if (!hasNegativeZero(value)) return value
+  if (typeof value === 'number') return new NegativeZero()
+  if (Array.isArray(value)) return value.map(keepingNegativeZeros)
+  return Object.fromEntries(Object.entries(value as object).map(([key, one]) => [key, keepingNegativeZeros(one)]))
+}
+
+function hasNegativeZero(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return Object.is(value, -0)
+  if (Array.isArray(value)) return value.some(hasNegativeZero)
+  if (ArrayBuffer.isView(value)) return false
+  // Not Object.values, which would allocate an array for each histogram and span of a record
+  for (const key in value) if (hasNegativeZero((value as Record<string, unknown>)[key])) return true
+  return false
+}
