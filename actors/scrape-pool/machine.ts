@@ -4,7 +4,12 @@ import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { JobSupplies } from '../../src/scrape/target-scrape.ts'
 import type { ScrapePool } from './pool.ts'
 
-export type PoolEvent = { type: 'sync'; groups: readonly TargetGroup[] } | { type: 'reload'; job: JobSupplies } | { type: 'dissolve' }
+export type PoolEvent =
+  | { type: 'sync'; groups: readonly TargetGroup[] }
+  | { type: 'reload'; job: JobSupplies }
+  | { type: 'dissolve' }
+  /** From the work, if the pool has more to do; and back to it, after other work of the thread has run. */
+  | { type: 'paused' | 'resume' }
 
 /** `groups` returns the latest target groups from discovery. `isRestart` is true if the machine restarts after a failure. */
 export type PoolInput = Readonly<{ pool: ScrapePool; groups: () => readonly TargetGroup[] | undefined; isRestart: boolean }>
@@ -14,6 +19,7 @@ export type PoolInput = Readonly<{ pool: ScrapePool; groups: () => readonly Targ
  * machine is restarted.
  *
  *   scraping ──sync | reload──▶ scraping
+ *   scraping ──paused──▶ scraping (resumes after a turn of the event loop)
  *   scraping ──dissolve──▶ dissolving (the job was removed from the configuration, and its targets' series are marked stale)
  */
 export const scrapePool = setup({
@@ -23,18 +29,31 @@ export const scrapePool = setup({
     events: {} as PoolEvent,
   },
   actors: {
-    work: fromCallback<AnyEventObject, PoolInput>(({ input: { pool, groups, isRestart }, receive }) => {
+    work: fromCallback<AnyEventObject, PoolInput>(({ input: { pool, groups, isRestart }, receive, sendBack }) => {
+      let isPaused = false
+      const pauseIfUnfinished = (): void => {
+        if (isPaused || pool.isFinished) return
+        isPaused = true
+        sendBack({ type: 'paused' })
+      }
       if (isRestart) pool.recover(groups() ?? [])
+      pauseIfUnfinished()
       receive((event) => {
         const todo = event as PoolEvent
         if (todo.type === 'sync') pool.sync(todo.groups)
         else if (todo.type === 'reload') pool.reload(todo.job)
         else if (todo.type === 'dissolve') pool.dissolve()
+        else if (todo.type === 'resume') {
+          isPaused = false
+          pool.resume()
+        }
+        pauseIfUnfinished()
       })
     }),
   },
   actions: {
     pass: sendTo('work', ({ event }) => event),
+    resumeLater: sendTo('work', { type: 'resume' }, { delay: 1 }),
   },
 }).createMachine({
   id: 'scrape-pool',
@@ -46,6 +65,7 @@ export const scrapePool = setup({
       on: {
         sync: { actions: 'pass' },
         reload: { actions: 'pass' },
+        paused: { actions: 'resumeLater' },
         dissolve: { target: 'dissolving', actions: 'pass' },
       },
     },

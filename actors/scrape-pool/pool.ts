@@ -1,5 +1,8 @@
 // Holds the targets of one scrape job. It relabels discovered groups, starts an actor for each new target, and retires targets that have
 // disappeared. Its state machine (machine.ts) decides when. A slot is a scheduled scrape time. In a hive, only its owner scrapes a target.
+//
+// Many new targets are relabelled and started in steps. Otherwise scrapes would wait for seconds, and so would the node's heartbeats, so
+// that the hive would give its work to other nodes, which then would stall too.
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Labels } from '../../src/model/labels.ts'
@@ -40,6 +43,8 @@ export type SlotSupplies = Readonly<{
 
 /** Limit of simultaneous scrapes that users have requested. */
 const askedTogether = 32
+/** The number of targets that one step relabels, and that it starts. A group is always relabelled as a whole. */
+export const targetsPerStep = 1_000
 
 export class ScrapePool {
   readonly #supplies: ScrapeSupplies
@@ -50,7 +55,11 @@ export class ScrapePool {
   readonly #active = new Map<string, Member>()
   /** Targets that discovery no longer reports, and whose series have not been marked stale yet. */
   readonly #leaving = new Map<string, Member>()
+  /** New targets that a later step starts. */
+  readonly #unstarted = new Map<string, Target>()
   #groups: readonly TargetGroup[] = []
+  /** A sync that has relabelled only the first groups so far. The targets of the previous sync are scraped meanwhile. */
+  #syncing: Readonly<{ startMs: number; relabelled: RelabelledGroup[] }> | null = null
   /** The targets of each group under the present configuration. Discovery hands over the same object for a group until it changes. */
   #populated = new WeakMap<TargetGroup, RelabelledGroup>()
   #relabelled: readonly RelabelledGroup[] = []
@@ -72,20 +81,58 @@ export class ScrapePool {
 
   /** Applies target groups. Unchanged targets continue, new ones start at their next slot, and missing ones are retired. */
   sync(groups: readonly TargetGroup[]): void {
-    const { metrics, clock } = this.#supplies
-    const { options } = this.#job
-    const startMs = clock.monotonicMs()
     this.#groups = groups
-    for (const member of this.#active.values()) member.present = false
-    const { share, shareChanges, steps } = this.#slotting
+    this.#unstarted.clear()
+    this.#syncing = { startMs: this.#syncing?.startMs ?? this.#supplies.clock.monotonicMs(), relabelled: [] }
+    this.resume()
+  }
+
+  /** False while `resume` has to be called. */
+  get isFinished(): boolean {
+    return this.#syncing === null && this.#unstarted.size === 0
+  }
+
+  /** Does the next step of a sync. */
+  resume(): void {
+    if (this.isFinished) return
+    if (this.#syncing !== null) {
+      const { relabelled, startMs } = this.#syncing
+      this.#relabelSome(relabelled)
+      if (relabelled.length < this.#groups.length) return
+      this.#syncing = null
+      this.#apply(relabelled, startMs)
+    }
+    for (const target of this.#unstarted.values().take(targetsPerStep)) {
+      this.#unstarted.delete(target.key)
+      this.#active.set(target.key, this.#start(target))
+    }
+    this.#supplies.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
+  }
+
+  #relabelSome(relabelled: RelabelledGroup[]): void {
+    const { share, shareChanges } = this.#slotting
     const isOwn = (item: WorkItem): boolean => share?.isOwn(item) !== false
     const handOver = (target: Target): void => this.#handOver(target)
-    this.#relabelled = groups.map((group) => {
-      const relabelled = this.#populate(group)
+    for (let targets = 0; relabelled.length < this.#groups.length;) {
+      const group = this.#groups[relabelled.length]!
+      let found = this.#populated.get(group)
+      if (found === undefined) {
+        if (targets >= targetsPerStep) return
+        targets += group.targets.length
+        found = this.#populate(group)
+      }
       // At once, so that the targets of other nodes are garbage while it is still cheap to collect
-      if (share !== null) relabelled.divide(shareChanges(), isOwn, handOver)
-      return relabelled
-    })
+      if (share !== null) found.divide(shareChanges(), isOwn, handOver)
+      relabelled.push(found)
+    }
+  }
+
+  #apply(relabelled: readonly RelabelledGroup[], startMs: number): void {
+    const { metrics, clock } = this.#supplies
+    const { options } = this.#job
+    const { share, steps } = this.#slotting
+    this.#relabelled = relabelled
+    for (const member of this.#active.values()) member.present = false
     const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
     // In a hive, a target must have the same slot on all nodes, so the slot must not depend on what this node scrapes
     if (share === null) steps.set(this, targets / options.intervalMs)
@@ -94,11 +141,10 @@ export class ScrapePool {
       problems += group.problems.length
       for (const target of group.own) this.#keep(target)
     }
-    if (groups.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
+    if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
-    this.#applyTargetLimit(share === null ? this.#active.size : targets)
+    this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : targets)
     const seconds = (clock.monotonicMs() - startMs) / 1000
-    metrics.poolTargets.labels(options.jobName).set(this.#active.size)
     metrics.poolSymbols.labels(options.jobName).set(0) // labels are stored as bytes, without a table of symbols
     metrics.syncLength.labels(options.jobName).observe(seconds)
     metrics.syncLengthHistogram.labels(options.jobName).observe(seconds)
@@ -106,8 +152,6 @@ export class ScrapePool {
   }
 
   #populate(group: TargetGroup): RelabelledGroup {
-    const known = this.#populated.get(group)
-    if (known !== undefined) return known
     const { options, logger } = this.#job
     const found = new RelabelledGroup(this.#job, group, this.#slotting.share !== null)
     this.#populated.set(group, found)
@@ -124,6 +168,8 @@ export class ScrapePool {
     this.#populated = new WeakMap()
     metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
     this.sync(this.#groups)
+    // The HTTP client and the failure log of the previous configuration are closed now
+    if (this.#syncing !== null) for (const { scrape } of this.#active.values()) scrape.reconfigure(job, scrape.target)
     metrics.reloadLength.labels(labelOfInterval(job.options.intervalMs)).observe((clock.monotonicMs() - startMs) / 1000)
   }
 
@@ -141,6 +187,7 @@ export class ScrapePool {
     for (const member of [...this.#active.values(), ...this.#leaving.values()]) this.#release(member)
     this.#active.clear()
     this.#leaving.clear()
+    this.#cancelSync()
     this.#slotting.steps.set(this, 0)
     for (const gauge of [metrics.poolTargetLimit, metrics.poolTargets, metrics.poolSymbols]) gauge.remove(jobName)
     for (const counter of [metrics.poolSyncs, metrics.syncFailed]) counter.remove(jobName)
@@ -150,8 +197,14 @@ export class ScrapePool {
   /** Ends the scraping of a job that was removed from the configuration. The series of all targets end with staleness markers. */
   dissolve(): void {
     this.#dissolved = true
+    this.#cancelSync()
     this.#slotting.steps.set(this, 0)
     for (const [key, member] of this.#active) this.#leave(key, member)
+  }
+
+  #cancelSync(): void {
+    this.#syncing = null
+    this.#unstarted.clear()
   }
 
   /** The number of removed targets whose series have not been marked stale yet. */
@@ -228,7 +281,7 @@ export class ScrapePool {
       leaving.actor.send({ type: 'return' })
       return
     }
-    this.#active.set(target.key, this.#start(target))
+    if (!this.#unstarted.has(target.key)) this.#unstarted.set(target.key, target)
   }
 
   #reconfigure(member: Member, target: Target): void {
@@ -246,6 +299,7 @@ export class ScrapePool {
 
   #start(target: Target): Member {
     const scrape = new TargetScrape(this.#supplies, this.#job, target)
+    scrape.forceError(this.#limitError)
     const member: Omit<Member, 'actor'> & Partial<Member> = { scrape, ended: new Cancel(), present: true }
     const work = {
       scrape: (slotMs: number) =>

@@ -8,6 +8,7 @@ export const escapeJson = (json: string): string => json.replace(/[<>&\u2028\u20
 
 /** Like Go's `url.QueryEscape`. */
 export function escapeQuery(text: string): string {
+  if (/^[\w.-]*$/.test(text)) return text
   return encodeURIComponent(text.toWellFormed())
     .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
     .replaceAll('%20', '+')

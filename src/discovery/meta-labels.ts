@@ -1,5 +1,5 @@
 // Helpers for labels that all mechanisms share.
-import { labelsFrom, type Labels } from '../model/labels.ts'
+import { labelsFrom, mergeLabels, type Labels } from '../model/labels.ts'
 
 /** Replaces characters that a label's name can't contain by `_`. Source: prometheus util/strutil.SanitizeLabelName. */
 export function sanitized(text: string): string {
@@ -68,9 +68,5 @@ export function listed(items: readonly string[] | null | undefined, separator = 
 
 /** Merges label sets. If several contain the same name, the last one applies. */
 export function merged(...sets: readonly Labels[]): Labels {
-  const some = sets.filter((set) => set.length > 0)
-  if (some.length === 1) return some[0]!
-  const pairs: [string, string][] = []
-  for (const set of some) for (let i = 0; i < set.length; i += 2) pairs.push([set[i]!, set[i + 1]!])
-  return labelsFrom(pairs)
+  return sets.reduce(mergeLabels, [])
 }

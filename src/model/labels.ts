@@ -29,8 +29,28 @@ export function compareText(a: string, b: string): number {
 
 /** Makes labels from pairs in any order. Pairs with empty values are dropped. If a name occurs several times, the last pair wins. */
 export function labelsFrom(pairs: Iterable<readonly [string, string]>): Labels {
-  const entries = [...new Map(pairs)].filter(([, value]) => value !== '').sort(([a], [b]) => compareText(a, b))
-  return entries.flat()
+  const values = new Map(pairs)
+  const out: string[] = []
+  for (const name of [...values.keys()].sort(compareText)) {
+    const value = values.get(name)!
+    if (value !== '') out.push(name, value)
+  }
+  // A copy has no spare room, which would be half of a small array
+  return out.slice()
+}
+
+/** The labels of both sets. If both have a name, the value of `over` applies. */
+export function mergeLabels(base: Labels, over: Labels): Labels {
+  if (base.length === 0 || over.length === 0) return base.length === 0 ? over : base
+  const out: string[] = []
+  for (let b = 0, o = 0; b < base.length || o < over.length;) {
+    const order = b === base.length ? 1 : o === over.length ? -1 : compareText(base[b]!, over[o]!)
+    if (order < 0) out.push(base[b]!, base[b + 1]!)
+    else out.push(over[o]!, over[o + 1]!)
+    if (order <= 0) b += 2
+    if (order >= 0) o += 2
+  }
+  return out
 }
 
 /** Whether a name occurs twice. Exemplars with such labels are refused, because it is unclear which value is right. */

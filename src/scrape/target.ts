@@ -1,7 +1,7 @@
 // Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
 import { escapeQuery } from '../base/escapes.ts'
-import { compareText, labelValue, labelsFrom, labelsKey, quote, type Labels } from '../model/labels.ts'
+import { compareText, labelValue, labelsFrom, labelsKey, mergeLabels, quote, type Labels } from '../model/labels.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import type { TargetGroup } from '../model/target-group.ts'
 import type { Relabeling } from '../relabel/relabel.ts'
@@ -34,21 +34,27 @@ const unixSocketLabel = '__unix_socket__'
 
 /** Labels of a target before relabelling: its own, then those of its group, then the defaults of the job. */
 export function discoveredLabels(options: ScrapeOptions, target: Labels, group: Labels): Labels {
-  const labels = new Map<string, string>()
-  for (const source of [group, target]) for (let i = 0; i < source.length; i += 2) labels.set(source[i]!, source[i + 1]!)
-  const fill = (name: string, value: string): void => {
-    if ((labels.get(name) ?? '') === '') labels.set(name, value)
-  }
-  fill('job', options.jobName)
-  fill('__scrape_interval__', printDuration(options.intervalMs))
-  fill('__scrape_timeout__', printDuration(options.timeoutMs))
-  fill('__metrics_path__', options.metricsPath)
-  fill('__scheme__', options.scheme)
-  fill(convertLabel, String(options.convertClassicHistogramsToNhcb))
-  fill(classicLabel, String(options.alwaysScrapeClassicHistograms))
-  fill(nativeLabel, String(options.scrapeNativeHistograms))
-  for (const [name, values] of Object.entries(options.params)) if (values.length > 0) fill(`__param_${name}`, values[0]!)
-  return labelsFrom(labels)
+  return mergeLabels(defaultsOf(options), mergeLabels(group, target))
+}
+
+const jobDefaults = new WeakMap<ScrapeOptions, Labels>()
+
+function defaultsOf(options: ScrapeOptions): Labels {
+  const known = jobDefaults.get(options)
+  if (known !== undefined) return known
+  const defaults = labelsFrom([
+    ['job', options.jobName],
+    ['__scrape_interval__', printDuration(options.intervalMs)],
+    ['__scrape_timeout__', printDuration(options.timeoutMs)],
+    ['__metrics_path__', options.metricsPath],
+    ['__scheme__', options.scheme],
+    [convertLabel, String(options.convertClassicHistogramsToNhcb)],
+    [classicLabel, String(options.alwaysScrapeClassicHistograms)],
+    [nativeLabel, String(options.scrapeNativeHistograms)],
+    ...Object.entries(options.params).map(([name, values]) => [`__param_${name}`, values[0] ?? ''] as const),
+  ])
+  jobDefaults.set(options, defaults)
+  return defaults
 }
 
 export type Populated = Readonly<{ target: Target } | { dropped: Labels } | { problem: string }>
@@ -166,6 +172,7 @@ export function targetUrl(labels: Labels, params: Readonly<Record<string, readon
 }
 
 function escapePath(text: string): string {
+  if (/^[\w/.-]*$/.test(text)) return text
   return encodeURIComponent(text.toWellFormed())
     .replace(/[!'()*]/g, percent)
     .replace(/%(24|26|2B|2C|2F|3A|3B|3D|40)/g, decodeURIComponent)

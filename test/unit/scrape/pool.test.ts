@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { targetItem } from '../../../cluster/placement/work-owner.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
+import { targetsPerStep } from '../../../actors/scrape-pool/pool.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
@@ -396,4 +397,59 @@ it('looks up owners only for changed groups, until the work is assigned anew', a
   await rig.clock.advance(intervalMs)
   expect(rig.decisions).toBe(8)
   expect(rig.manager.activeTargets().map(({ scrapeUrl }) => scrapeUrl)).toEqual([rig.own])
+})
+
+describe('many new targets', () => {
+  const pods = (count: number): TargetGroup[] => Array.from({ length: count }, (_, i) => group(`pod-${i}:1`))
+  const started = (rig: Rig): number => rig.manager.activeTargets().length
+  function rigWith(groups: readonly TargetGroup[], parts: Partial<ScrapeOptions> = {}): Rig {
+    const rig = new Rig()
+    rig.manager.applyConfig([rig.job({ intervalMs: 86_400_000, ...parts })])
+    rig.manager.updateTargets('j', groups)
+    return rig
+  }
+
+  it('start at once if they fit into a step', () => {
+    expect(started(rigWith(pods(targetsPerStep)))).toBe(targetsPerStep)
+  })
+
+  it('otherwise start in steps, each once and under the limit for all', async () => {
+    const rig = rigWith([...pods(targetsPerStep + 1), group('pod-0:1', `pod-${targetsPerStep}:1`)], { targetLimit: targetsPerStep })
+    expect(started(rig)).toBe(0)
+    await rig.clock.advance(1)
+    expect(started(rig)).toBe(targetsPerStep)
+    await rig.clock.advance(1)
+    expect(await rig.metric('prometheus_target_scrape_pool_targets')).toBe(targetsPerStep + 1)
+    const scraping = rig.manager.scrapeNow({ scrapePool: 'j', scrapeUrl: `http://pod-${targetsPerStep}:1/metrics` })
+    await rig.clock.advance(100)
+    expect((await scraping).map(({ lastError }) => lastError)).toEqual([expect.stringContaining('target_limit exceeded')])
+  })
+
+  it.each([0, 1])('do not start if another node has taken them over after %d steps', async (steps) => {
+    const rig = rigWith(pods(targetsPerStep + 1))
+    if (steps > 0) await rig.clock.advance(steps)
+    rig.own = 'http://pod-7:1/metrics'
+    rig.shared()
+    await rig.clock.advance(10)
+    expect(rig.manager.activeTargets().map(({ scrapeUrl }) => scrapeUrl)).toEqual([rig.own])
+  })
+
+  it('do not start if their job is removed meanwhile', async () => {
+    const rig = rigWith(pods(targetsPerStep + 1), { intervalMs })
+    rig.manager.applyConfig([])
+    await rig.clock.advance(2 * intervalMs)
+    expect([rig.requests, rig.actorFailures]).toEqual([[], []])
+  })
+
+  it('do not interrupt scrapes while a new configuration relabels them', async () => {
+    const rig = new Rig()
+    rig.own = 'http://pod-7:1/metrics'
+    rig.manager.applyConfig([rig.job()])
+    rig.manager.updateTargets('j', pods(targetsPerStep + 1))
+    await rig.clock.advance(2 * intervalMs)
+    rig.manager.applyConfig([rig.job({ keepDroppedTargets: 5 })])
+    expect(started(rig)).toBe(1)
+    await rig.clock.advance(intervalMs)
+    expect(rig.appends()).toEqual(['a 1', 'a 1', 'a 1'])
+  })
 })
