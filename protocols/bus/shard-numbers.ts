@@ -13,7 +13,7 @@ export const hiveShardsMax = 256
 
 /** The largest power of two that is not above `n`; 0 for 0. */
 export function powerOfTwoBelow(n: number): number {
-  return n === 0 ? 0 : 2 ** (31 - Math.clz32(n))
+  return n === 0 ? 0 : 1 << (31 - Math.clz32(n))
 }
 
 /** The smallest power of two that is not below `n`. */

@@ -46,6 +46,9 @@ const modulusShift = 8
 const histogramBytes = 280
 const spanBytes = 25
 const itemBytes = 70
+/** Most parts of most records are empty. */
+const noBytes = new Uint8Array(0)
+const noRefs = new Uint32Array(0)
 
 /** Memory for the columns of one batch after the other. */
 export class BatchColumns {
@@ -354,14 +357,17 @@ export class WriteBatchBuilder {
     view.setUint32(52, refBytes, true)
     view.setFloat64(56, outOfOrderWindowMs, true)
     const { bytes } = packing
-    record.set(bytes.subarray(0, valueBytes), headerBytes)
-    record.set(plainTimes ? bytesOf(this.#times, n) : bytes.subarray(valueBytes, refsFrom), timesAt)
-    record.set(plainRefs ? bytesOf(this.#refs, n) : bytes.subarray(refsFrom, startsFrom), refsAt)
+    // For a small record, each view costs more than copying its bytes. Packed columns follow each other as in the record
+    record.set(bytes.subarray(0, plainTimes ? refsFrom : startsFrom), headerBytes)
+    if (plainTimes) record.set(bytesOf(this.#times, n), timesAt)
+    if (plainTimes || plainRefs) record.set(plainRefs ? bytesOf(this.#refs, n) : bytes.subarray(refsFrom, startsFrom), refsAt)
     for (let i = 0; i < released; i++) view.setUint32(releasedAt + i * 4, this.#released[i]!, true)
     let at = tailAt
-    for (const part of [this.#announcements.written(), histograms, exemplars, deletions, bytes.subarray(startsFrom, packing.length)]) {
-      record.set(part, at)
-      at += part.length
+    if (at < record.length) {
+      for (const part of [this.#announcements.written(), histograms, exemplars, deletions, bytes.subarray(startsFrom, packing.length)]) {
+        record.set(part, at)
+        at += part.length
+      }
     }
     assert(at === record.length, 'write batch parts do not add up')
     this.length = 0
@@ -407,7 +413,10 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
   else plainColumn(record, timesAt, refsAt, times, n)
   if ((flags & refsArePlain) === 0) unpackRuns(record, refsAt, releasedAt, refs, n)
   else plainColumn(record, refsAt, releasedAt, refs, n)
-  const part = (length: number): Uint8Array => record.subarray(at, (at += length))
+  const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
+  const announcements = { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 }
+  const histograms = unpacked<BatchHistogram>(part(size(28)))
+  const { exemplars, limits } = unpackedExemplars(part(size(32)))
   return {
     appendedMs: view.getFloat64(16, true),
     length: n,
@@ -416,10 +425,11 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
     bits: bits.subarray(0, n * 2),
     times: times.subarray(0, n),
     refs: refs.subarray(0, n),
-    released: Uint32Array.from({ length: released }, (_, i) => size(releasedAt + i * 4)),
-    announcements: { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 },
-    histograms: unpacked<BatchHistogram>(part(size(28))),
-    ...unpackedExemplars(part(size(32))),
+    released: released === 0 ? noRefs : Uint32Array.from({ length: released }, (_, i) => size(releasedAt + i * 4)),
+    announcements,
+    histograms,
+    exemplars,
+    limits,
     deletions: unpacked<BatchDeletion>(part(size(40))),
     startTimes: size(36) === 0 ? null : unpackStarts(part(size(36)), n),
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,

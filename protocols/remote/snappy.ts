@@ -58,6 +58,37 @@ export function decodeSnappy(block: Uint8Array, body: number, length: number, ou
   let s = body
   let d = 0
   while (s < end) {
+    // The fast path, for short literals and copies of written words, away from the ends of both buffers. It moves a fixed number of bytes,
+    // because the processor cannot predict the end of a loop. Later elements overwrite the surplus
+    if (s + 17 <= end && d + 64 <= length) {
+      const word = from.getInt32(s, true)
+      const isShortCopy = (word & 3) === 1
+      const count = isShortCopy ? ((word >>> 2) & 7) + 4 : ((word >>> 2) & 63) + 1
+      const offset = isShortCopy ? ((word & 0xe0) << 3) | ((word >>> 8) & 0xff) : (word >>> 8) & 0xffff
+      if ((word & 0xc3) === 0) {
+        to.setBigInt64(d, from.getBigInt64(s + 1, true), true)
+        to.setBigInt64(d + 8, from.getBigInt64(s + 9, true), true)
+        s += count + 1
+        d += count
+        continue
+      }
+      if ((isShortCopy || (word & 3) === 2) && offset >= 8 && offset <= d) {
+        const source = d - offset
+        to.setBigInt64(d, to.getBigInt64(source, true), true)
+        to.setBigInt64(d + 8, to.getBigInt64(source + 8, true), true)
+        if (count > 16) {
+          to.setBigInt64(d + 16, to.getBigInt64(source + 16, true), true)
+          to.setBigInt64(d + 24, to.getBigInt64(source + 24, true), true)
+          to.setBigInt64(d + 32, to.getBigInt64(source + 32, true), true)
+          to.setBigInt64(d + 40, to.getBigInt64(source + 40, true), true)
+          to.setBigInt64(d + 48, to.getBigInt64(source + 48, true), true)
+          to.setBigInt64(d + 56, to.getBigInt64(source + 56, true), true)
+        }
+        s += isShortCopy ? 2 : 3
+        d += count
+        continue
+      }
+    }
     const tag = block[s++]!
     const kind = tag & 3
     let count: number

@@ -266,7 +266,7 @@ export class LogAppender implements Appender {
   /** Floats and histograms in any order, with their own times and start times. */
   #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
     const bits = this.#shardBits
-    const { handles, times, timeMs, length, histograms = [] } = batch
+    const { handles, values, times, timeMs, length, histograms = [] } = batch
     const addHistogram = (index: number): void => this.#addHistogram(histograms[index]!, pending)
     // a large append is split into several records, and the older samples of a series must be in the earlier ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
@@ -281,7 +281,8 @@ export class LogAppender implements Appender {
       if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
       const { builder } = outbox
       const before = builder.length
-      builder.addRun(handle >>> bits, batch, i, end)
+      if (end === i + 1) builder.add(handle >>> bits, times === null ? timeMs : times[i]!, values[i]!)
+      else builder.addRun(handle >>> bits, batch, i, end)
       if (startTimes !== null) builder.startedAt(startTimes[i]!)
       if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sealBytes) this.#seal(outbox)
       i = end

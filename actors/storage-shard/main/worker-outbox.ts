@@ -9,6 +9,9 @@ const replayBytes = 256 << 10
 const waitMs = 10_000
 const waitBytesMax = 4 << 20
 
+/** Passing a buffer to a thread costs more than copying this many bytes. */
+export const smallBytesMax = 4 << 10
+
 export class WorkerOutbox {
   readonly #clock: Clock
   readonly #send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void
@@ -69,8 +72,8 @@ export class WorkerOutbox {
 
   flush(): void {
     this.#isFlushing = false
-    const records = this.#records
-    if (records.length === 0) return
+    if (this.#records.length === 0) return
+    const records = joinSmall(this.#records)
     this.#records = []
     this.#bytes = 0
     // a record with its own buffer is transferred, one in a larger buffer is copied
@@ -107,6 +110,21 @@ export class WorkerOutbox {
     for (const { bytes } of records) this.#waitingBytes -= bytes.length
     return records
   }
+}
+
+/** Moves small records into one buffer. */
+function joinSmall(records: readonly WorkerRecord[]): WorkerRecord[] {
+  // Columns in records of the first version are read in place, and must be aligned
+  const roomOf = ({ bytes: { length } }: WorkerRecord): number => (length > smallBytesMax ? 0 : (length + 7) & ~7)
+  const joined = new Uint8Array(records.reduce((sum, record) => sum + roomOf(record), 0))
+  let at = 0
+  return records.map((record) => {
+    if (roomOf(record) === 0) return record
+    const bytes = joined.subarray(at, at + record.bytes.length)
+    bytes.set(record.bytes)
+    at += roomOf(record)
+    return { ...record, bytes }
+  })
 }
 
 const noRecords: readonly WorkerRecord[] = []

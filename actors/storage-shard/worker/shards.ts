@@ -204,7 +204,7 @@ export class WorkerShards {
         cuts.catchUp(shard)
       } else if (shard.limiter.hasManyUnused && !cuts.isCutting(shard)) shard.dropUnused()
     })
-    send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head) }, [offsets.buffer])
+    send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head) })
   }
 }
 

@@ -43,6 +43,9 @@ export class Form {
   append(name: string, value: string): void {
     pushTo(this.#values, name, value)
   }
+  get isEmpty(): boolean {
+    return this.#values.size === 0
+  }
   /** The first value, '' if there is none. */
   first(name: string): string {
     return this.#values.get(name)?.[0] ?? ''

@@ -162,13 +162,13 @@ async function serve(route: Route, { logger, memory, prefix, authorize }: ServeC
   const form = new Form()
   if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) form.add(query)
   else await readForm(raw, form, query)
-  const response = await authorize(route, {
+  const fields = {
     method,
     path: path.slice(prefix.length),
     query,
     parameters: request.params as ApiRequest['parameters'],
     form,
-    header: (name) => {
+    header: (name: string) => {
       const value = raw.headers[name]
       return Array.isArray(value) ? value.join(', ') : (value ?? '')
     },
@@ -177,12 +177,10 @@ async function serve(route: Route, { logger, memory, prefix, authorize }: ServeC
     scope: null,
     audited: {},
     cancellation,
-    get signal() {
-      return signalOf(cancellation)
-    },
     span: request.span,
     raw,
-  })
+  }
+  const response = await authorize(route, Object.assign(new WithSignal(), fields))
   const isClosed = cancellation.aborted || reply.raw.destroyed
   if (typeof response === 'function') {
     try {
@@ -216,11 +214,16 @@ function logSendError(logger: Logger, request: FastifyRequest, thrown: unknown):
   logger.error({ err: messageOf(thrown), handler: request.routeOptions.config.label }, 'Error while sending a response')
 }
 
-function signalOf(cancellation: Cancel): AbortSignal {
-  const controller = new AbortController()
-  if (cancellation.aborted) controller.abort()
-  else cancellation.addEventListener('abort', () => controller.abort())
-  return controller.signal
+/** A class, because V8 is slow to create an object literal with a getter. */
+class WithSignal {
+  declare readonly cancellation: Cancel
+
+  get signal(): AbortSignal {
+    const controller = new AbortController()
+    if (this.cancellation.aborted) controller.abort()
+    else this.cancellation.addEventListener('abort', () => controller.abort())
+    return controller.signal
+  }
 }
 
 function beginSpan(tracer: Tracer, { method = 'GET', url = '/', headers: { traceparent } }: IncomingMessage): Span | null {

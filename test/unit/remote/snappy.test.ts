@@ -98,3 +98,18 @@ describe('snappy blocks', () => {
     }
   })
 })
+
+it('decodes short and long elements alike near the end of a block and far from it', () => {
+  const literal = (length: number): number[] => [(length - 1) << 2, ...Array.from({ length }, () => rng.below(256))]
+  for (const first of [15, 16, 17, 60])
+    for (const offset of [1, 7, 8, 9, first])
+      for (const count of [4, 11, 16, 17, 64])
+        for (const rest of [1, 12, 13, 14, 46, 47, 48, 59, 60]) {
+          const copy = count < 12 ? [((count - 4) << 2) | 1, offset] : [((count - 1) << 2) | 2, offset, 0]
+          const length = first + count + rest
+          const blockOf = (middle: number[]) => Uint8Array.of(length | 0x80, length >> 7, ...literal(first), ...middle, ...literal(rest))
+          const block = blockOf(copy)
+          expect(unsnappy(block, 1_000).join()).toBe(snappyjs.uncompress(block).join())
+          if (offset === first) expect(() => unsnappy(blockOf(copy.with(1, first + 1)), 1_000)).toThrow('corrupt')
+        }
+})
