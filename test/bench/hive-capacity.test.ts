@@ -5,13 +5,14 @@
 //   RULES       a folder with the rule files of kube-prometheus        SERIES    number of scraped series (1,000,000)
 //   DASHBOARDS  a folder with its dashboards (those of the chart)      NODES     numbers of nodes (1,3,8)
 //   INTERVAL    seconds between scrapes (30)                          LAUNCHER  the program of another built checkout
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
 import { MeasuredNodes, nodeCounts } from '../support/hive/measured.ts'
-import { clusterTargets, dashboardVariables } from '../support/kubernetes/cluster-metrics.ts'
+import { panelQueries } from '../support/kubernetes/cluster-load.ts'
+import { clusterTargets } from '../support/kubernetes/cluster-metrics.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 import { root } from '../support/server.ts'
@@ -20,14 +21,6 @@ const { env } = process
 const intervalSeconds = Number(env['INTERVAL'] ?? 30)
 const graphSeconds = 60
 const stepsOfGraph = 60
-
-function panelQueries(folder: string) {
-  const queriesOf = ({ targets = [], panels = [] }) => [...targets, ...panels.flatMap(queriesOf)]
-  return readdirSync(folder)
-    .filter((name) => name.endsWith('.json'))
-    .flatMap((name) => queriesOf(JSON.parse(readFileSync(join(folder, name), 'utf8'))))
-    .map(({ expr, instant }) => ({ query: expr.replace(/\$\{?([a-z_]+)\}?/g, (_, name) => dashboardVariables[name] ?? ''), instant }))
-}
 
 function configOf(jobs: readonly string[], directory: string): object {
   const interval = `${intervalSeconds}s`
@@ -74,7 +67,8 @@ it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
   async () => {
     const targets = clusterTargets(Number(env['SERIES'] ?? 1_000_000))
     const series = targets.reduce((sum, { lines }) => sum + lines.length, 0)
-    const queries = panelQueries(env['DASHBOARDS'] ?? join(root, 'charts/promhive/dashboards'))
+    const folder = env['DASHBOARDS'] ?? join(root, 'charts/promhive/dashboards')
+    const queries = readdirSync(folder).flatMap((name) => (name.endsWith('.json') ? panelQueries(join(folder, name)) : []))
     const turns = targets.map(() => 0)
     let samples = 0
     const exporter = await Exporter.start(({ url }, response) => {

@@ -1,0 +1,60 @@
+// How many samples a second a server takes by remote write from four connections, beside the programs in BENCH_PEERS. The sender shares the
+// machine. The CPU time of Promhive's busiest thread bounds what more cores could give. Only with BENCH=1.
+import { expect, it, onTestFinished } from 'vitest'
+import { comparedServers, startCompared } from '../support/compared-servers.ts'
+import { cpuByThread } from '../support/cpu.ts'
+import { scrapedSeries } from '../support/kubernetes/cluster-load.ts'
+import { clusterTargets } from '../support/kubernetes/cluster-metrics.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
+
+const connections = 4
+const intervalMs = 5_000
+/** All samples lie within an hour, so that no connection can be so far ahead that those of another are too old. */
+const steps = 480
+const shapes = [
+  { name: 'live', seriesOfRequest: 2_000, samplesOfSeries: 1 },
+  { name: 'backfill', seriesOfRequest: 250, samplesOfSeries: 20 },
+]
+
+/** For each connection its requests. A series always takes the same connection. */
+function requestsOf(series, { seriesOfRequest, samplesOfSeries }): Uint8Array[][] {
+  const startMs = Date.now() - steps * intervalMs
+  const requests = Array.from({ length: connections }, () => [])
+  for (let step = 0; step < steps; step += samplesOfSeries) {
+    const times = Array.from({ length: samplesOfSeries }, (_, i) => step + i)
+    const samplesOf = ({ value, growth }) => times.map((at) => [value + growth * (at + Math.sin(at) / 2), startMs + at * intervalMs])
+    for (let part = 0; part * seriesOfRequest < series.length; part++) {
+      const own = series.slice(part * seriesOfRequest, (part + 1) * seriesOfRequest)
+      requests[part % connections].push(compressed(encodeV1(own.map((one) => ({ labels: one.labels, samples: samplesOf(one) })))))
+    }
+  }
+  return requests
+}
+
+it.skipIf(process.env['BENCH'] !== '1').each(shapes)(
+  'throughput of remote write, $name (skipped unless BENCH=1)',
+  { timeout: 1_200_000 },
+  async (shape) => {
+    const series = scrapedSeries(clusterTargets(10_000)).slice(0, 8_000)
+    const samples = series.length * steps
+    const requests = requestsOf(series, shape)
+    const table = {}
+    for (const compared of comparedServers) {
+      const server = await startCompared(compared, {})
+      onTestFinished(() => server.stop())
+      const [before, startMs] = [cpuByThread(server.pid), performance.now()]
+      await Promise.all(requests.map(async (own) => { for (const body of own) await server.write(body) })) // prettier-ignore
+      const seconds = (performance.now() - startMs) / 1_000
+      const threads = [...cpuByThread(server.pid)].map(([name, used]) => [name, used - (before.get(name) ?? 0)])
+      const cpu = threads.reduce((sum, [, used]) => sum + used, 0)
+      table[compared.name] = { 'samples/s': Math.round(samples / seconds), 'cores busy': Number((cpu / seconds).toFixed(2)) }
+      if (compared.name === 'promhive') {
+        console.log(`µs a sample: ${threads.map(([name, used]) => `${name} ${((used / samples) * 1e6).toFixed(2)}`).join(', ')}`)
+        const metrics = String((await server.send('/metrics')).body)
+        expect(Number(/head_samples_appended_total{type="float"} (.*)/.exec(metrics)[1])).toBe(samples)
+      }
+      await server.stop()
+    }
+    console.table(table)
+  },
+)

@@ -1,0 +1,52 @@
+// Promhive and the programs in BENCH_PEERS, started in the same way, for benchmarks that give them the same load one after the other.
+// A peer is VictoriaMetrics if its path says so, and otherwise takes the flags of Prometheus.
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { Agent, request } from 'node:http'
+import { basename, join } from 'node:path'
+import { freePort, Process, temporaryDirectory, until } from './processes.ts'
+import { node, program } from './server.ts'
+
+const peers = (process.env['BENCH_PEERS'] ?? '').split(',').filter((path) => path !== '')
+export const comparedServers = [
+  { name: 'promhive', command: [node, process.env['LAUNCHER'] ?? program, 'serve'] },
+  ...peers.map((path) => ({ name: basename(path), command: [path] })),
+]
+
+export async function startCompared({ name, command: [file, ...args] }: (typeof comparedServers)[number], config: object) {
+  const { path, remove } = temporaryDirectory()
+  const [configFile, data, address] = [join(path, 'prometheus.yml'), join(path, 'data'), `127.0.0.1:${await freePort()}`]
+  writeFileSync(configFile, JSON.stringify(config))
+  const isVictoria = name.includes('victoria')
+  const flags = isVictoria
+    ? [`-promscrape.config=${configFile}`, `-storageDataPath=${data}`, `-httpListenAddr=${address}`, '-search.latencyOffset=0s']
+    : [`--config.file=${configFile}`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`, '--web.enable-remote-write-receiver'] // prettier-ignore
+  const child = new Process(file, [...args, ...flags])
+  // Not `fetch`, which would take more CPU time from the server
+  const agent = new Agent({ keepAlive: true })
+  const send = async (route: string, body?: Uint8Array, headers = {}) => {
+    const options = { agent, method: body === undefined ? 'GET' : 'POST', headers }
+    const [response] = await once(request(`http://${address}${route}`, options).end(body), 'response')
+    return { status: response.statusCode, body: Buffer.concat(await response.toArray()) }
+  }
+  await until(`${name} is ready`, async () => (await send(isVictoria ? '/health' : '/-/ready')).status === 200, 60_000)
+  return {
+    pid: child.pid,
+    send,
+    async write(body: Uint8Array): Promise<void> {
+      const response = await send('/api/v1/write', body, { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' })
+      if (response.status !== 204) throw new Error(`${name}: ${response.status} ${response.body}`)
+    },
+    /** VictoriaMetrics acknowledges samples before queries see them. */
+    flush: async () => void (isVictoria && (await send('/internal/force_flush'))),
+    async value(query: string): Promise<number> {
+      const { body } = await send(`/api/v1/query?${new URLSearchParams({ query, nocache: '1' })}`)
+      return Number(JSON.parse(String(body)).data.result[0]?.value[1])
+    },
+    async stop(): Promise<void> {
+      agent.destroy()
+      await child.stop('SIGKILL')
+      remove()
+    },
+  }
+}
