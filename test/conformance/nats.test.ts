@@ -44,13 +44,14 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
   it('NATS: responses may be larger than a message, up to a limit', async () => {
     const [a, b] = await two()
     const textOf = (length: number): string => `${length} `.repeat(length / 4).slice(0, length)
-    b.bus.subscribe('texts', async ({ body }, reply) => {
-      for (const length of body) {
+    const respond = async (lengths, reply): Promise<void> => {
+      for (const length of lengths) {
         reply.send({ body: textOf(length) })
         await reply.room()
       }
       reply.end()
-    })
+    }
+    b.bus.subscribe('texts', ({ body }, reply) => void respond(body, reply))
     await settled([a, b])
     const payload = a.link.payloadBytesMax
     // The largest fills the window of flow control, so the last one arrives only if parts are acknowledged
