@@ -13,7 +13,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/schema': ['src/base', 'src/model', 'src/yaml'],
   'src/cloud': ['src/base', 'src/model', 'src/ports'],
   'src/promql': ['src/base', 'src/model', 'src/kernels'],
-  'src/tsdb': ['src/base', 'src/model', 'src/kernels', 'src/ports'],
+  'src/tsdb': ['src/base', 'src/model', 'src/kernels', 'src/ports', 'protocols/msgpack.ts'],
   'src/history': [
     'src/base',
     'src/model',
