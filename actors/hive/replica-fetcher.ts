@@ -54,6 +54,9 @@ export class ReplicaFetcher {
       makeDurableDirectory(disk, `${directory}/shard/chunks`)
       makeDurableDirectory(disk, `${directory}/blocks`)
       const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
+      // An earlier attempt may have fetched blocks that are gone since. An empty directory would later pass for such a block.
+      for (const block of disk.list(`${directory}/blocks`))
+        if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
       for (const [block, own] of blocks) if (reusesBlocks && block !== '') this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
