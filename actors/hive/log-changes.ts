@@ -17,7 +17,7 @@ import type { PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { ReplicaPosition } from '../storage-shard/main/other-replicas.ts'
 import type { Peers } from './peers.ts'
-import { absentPeerMs, lostMs, pollEveryMs, takeOverMs, viewDeadlineMs } from '../membership/timers.ts'
+import { absentPeerMs, lostMs, pollEveryMs, replyMs, takeOverMs, viewDeadlineMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type LogChangesDependencies = Readonly<{
@@ -189,12 +189,16 @@ export class LogChanges {
    * in-sync replica creates it, and only if all others confirm that they have not read from it.
    */
   async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
+    const { membership, clock } = this.#deps
     const first = logOf(row)
     if (await this.#isThere(shard, first, [])) return true
-    if (!row.ready.includes(this.#deps.membership.number)) return false
-    const { positions, isUnresponsive } = await this.#others(shard, row)
+    if (!row.ready.includes(membership.number)) return false
+    const startMs = clock.monotonicMs()
+    const { positions, isUnresponsive } = await this.#others(shard, row, row.ready)
     const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
-    return followers.length > 0 ? this.#isThere(shard, first, followers) : !isUnresponsive
+    if (followers.length > 0) return this.#isThere(shard, first, followers)
+    // Old responses may be outdated, and a partitioned node may be connected to other NATS servers than its peers.
+    return !isUnresponsive && clock.monotonicMs() - startMs <= replyMs && !membership.isPartitioned
   }
 
   /** Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is trimmed past it. */
@@ -210,7 +214,7 @@ export class LogChanges {
    * Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones; `applied` has
    * the result of each one's `appliedTo`, and `acked` that of `ackedTo`, also for this node.
    */
-  async #others(shard: ShardId, { ready, partial = [] }: TableRow): Promise<Others> {
+  async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
     const { membership, request } = this.#deps
     const { number, table } = membership
     const positions: OtherPosition[] = []
@@ -230,7 +234,7 @@ export class LogChanges {
       else if (position !== undefined) positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
     const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
-    const nodes = [...new Set([...ready, ...partial, ...living])].filter((node) => node !== number)
+    const nodes = [...new Set(only ?? [...ready, ...partial, ...living])].filter((node) => node !== number)
     const polls = await Promise.allSettled(nodes.map(poll))
     return {
       positions,

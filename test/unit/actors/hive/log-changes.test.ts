@@ -41,14 +41,18 @@ it.each([
   ['the other replica has not read from it', [1, 2], { log: 1, offset: 50 }, true],
   ['the other replica has read from it', [1, 2], { log: 2 ** 32, offset: 2 ** 32 + 5 }, false],
   ['the other replica is down', [1, 2], null, false],
+  ['the response is just in time', [1, 2], { log: 1, offset: 50, delayMs: 1_000 }, true],
+  ['the response is too old', [1, 2], { log: 1, offset: 50, delayMs: 1_001 }, false],
+  ['this node is partitioned', [1, 2], { log: 1, offset: 50 }, false],
   ['this node is a learner', [2], { log: 1, offset: 50 }, false],
-])('creates the stream of a new log if %s: %j', async (_, ready, position, isCreated) => {
+])('creates the stream of a new log if %s: %j', async (title, ready, position, isCreated) => {
   const clock = simulatedClock()
   const row = { ready, learning: ready.includes(1) ? [] : [1], logs: [{ first: 2 ** 32, base: 50 }] }
-  const membership = { number: 1, table: { rows: [row], nodes: [], revision: 1 }, isPartitioned: false, isAlive: () => false }
+  const isPartitioned = title.includes('partitioned')
+  const membership = { number: 1, table: { rows: [row], nodes: [], revision: 1 }, isPartitioned, isAlive: () => false }
   const created = []
   const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false, restart: async (_, first) => created.push(first) }
-  const request = position === null ? away : async () => ({ places: [position] })
+  const request = position === null ? away : () => clock.sleep(position.delayMs ?? 1).then(() => ({ places: [position] }))
   const parts = { membership, log, clock, request, ackedTo: () => 0, begins: async () => {}, joined: () => {} }
   const changes = new LogChanges(parts)
   void changes.continueLog(0, { log: 1, offset: 50 }, () => false)
