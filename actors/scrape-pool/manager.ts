@@ -170,11 +170,6 @@ export class ScrapeManager {
     return [...this.#jobs.keys()].sort()
   }
 
-  /** The options of a pool. Throws NOT_FOUND. */
-  scrapePoolOptions(pool: string): ScrapeOptions {
-    return this.#job(pool).options
-  }
-
   /** Active targets, sorted by pool and URL. @param pool '' for all pools. */
   activeTargets(pool = ''): readonly ActiveTarget[] {
     return this.#poolsNamed(pool).flatMap((name) =>

@@ -7,7 +7,7 @@ import type { Labels } from '../model/labels.ts'
 import type { Notification, NotifiedReceiver } from '../../protocols/alertmanager/notification.ts'
 import type { Silence } from '../../protocols/alertmanager/silence.ts'
 
-export type { Notification, NotifiedReceiver, ReceiverData } from '../../protocols/alertmanager/notification.ts'
+export type { Notification, NotifiedReceiver } from '../../protocols/alertmanager/notification.ts'
 export type { Silence } from '../../protocols/alertmanager/silence.ts'
 
 // Silences --------------------------------------------------------------------------------------------------------------------------------

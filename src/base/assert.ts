@@ -2,8 +2,3 @@
 export function assert(condition: boolean, why: string): asserts condition {
   if (!condition) throw new Error(`BUG: ${why}`)
 }
-
-/** For the default branch of a switch over all cases: the compiler proves that it is never reached. */
-export function unreachable(value: never): never {
-  throw new Error(`BUG: unexpected ${JSON.stringify(value)}`)
-}

@@ -53,11 +53,6 @@ export class ByteWriter {
     this.reserve(1)
     this.bytes[this.length++] = value
   }
-  u16(value: number): void {
-    this.reserve(2)
-    this.view.setUint16(this.length, value, true)
-    this.length += 2
-  }
   u32(value: number): void {
     this.reserve(4)
     this.view.setUint32(this.length, value, true)
@@ -175,12 +170,6 @@ export class ByteReader {
   u8(): number {
     this.need(1)
     return this.bytes[this.position++]!
-  }
-  u16(): number {
-    this.need(2)
-    const value = this.view.getUint16(this.position, true)
-    this.position += 2
-    return value
   }
   u32(): number {
     this.need(4)

@@ -8,6 +8,7 @@ import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
+import { onShutdownSignal } from '../shutdown-signals.ts'
 
 export async function alertmanager(argv: readonly string[]): Promise<number> {
   setSmallHeapFlags()
@@ -32,14 +33,10 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     server = new AlertmanagerServer(alertmanagerSettings(flags, features, memoryLimit(1) / 2), logger)
     logger.info({ version: buildInfo.version, node: process.version, config: flags['config.file'] }, 'Starting Alertmanager')
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-      process.once(signal, () => {
-        logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
-        ended.resolve()
-      })
-      // npm sends a second signal after that of the terminal. It must not end the process at once
-      process.on(signal, () => {})
-    }
+    onShutdownSignal((signal) => {
+      logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
+      ended.resolve()
+    })
     process.on('SIGHUP', () => void server?.reload().catch(() => {}))
     await server.start()
     await ended.promise

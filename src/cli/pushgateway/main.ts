@@ -6,6 +6,7 @@ import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logg
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { PushgatewayServer } from '../../server/pushgateway/server.ts'
+import { onShutdownSignal } from '../shutdown-signals.ts'
 
 export async function pushgateway(argv: readonly string[]): Promise<number> {
   nameSourcesInStacks()
@@ -22,14 +23,10 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
   const server = new PushgatewayServer(flags, logger, () => ended.resolve())
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    process.once(signal, () => {
-      logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
-      ended.resolve()
-    })
-    // npm sends a second signal after that of the terminal. It must not end the process at once
-    process.on(signal, () => {})
-  }
+  onShutdownSignal((signal) => {
+    logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
+    ended.resolve()
+  })
   try {
     await server.start()
     logger.info({ address: server.addresses.join(', '), version: buildInfo.version }, 'Pushgateway is ready')

@@ -25,6 +25,7 @@ import type { Loaded } from '../../server/prometheus/configuration.ts'
 import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
 import { actedOnFlags, budgetOf, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
+import { onShutdownSignal } from '../shutdown-signals.ts'
 
 /** Features that `serve` supports; then features of Prometheus that need no switch here. */
 const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
@@ -136,14 +137,10 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     onQuit: () => ended.resolve(),
     setLogLevel: (level) => logger.setLevel(level),
   })
-  const end = (signal: string): void => {
+  onShutdownSignal((signal) => {
     logger.warn({ signal }, 'Received an OS signal, exiting gracefully...')
     ended.resolve()
-  }
-  process.once('SIGTERM', end)
-  process.once('SIGINT', end)
-  // npm sends a second signal after that of the terminal. It must not end the process at once
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => {})
+  })
   const reload = (): void => {
     void server.reload().catch(() => {})
     void alertmanager?.reload().catch(() => {})

@@ -2,7 +2,7 @@
 // Token files are read again for every request, so that renewed tokens are used.
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { defaultHttpClientOptions, type HttpClientOptions, type TlsOptions } from '../../model/http-options.ts'
+import { defaultHttpClientOptions, defaultTlsOptions, type HttpClientOptions } from '../../model/http-options.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -20,18 +20,6 @@ export type Access = Readonly<{
 }>
 
 const account = '/var/run/secrets/kubernetes.io/serviceaccount'
-const plainTls: TlsOptions = {
-  ca: '',
-  caFile: '',
-  cert: '',
-  certFile: '',
-  key: '',
-  keyFile: '',
-  serverName: '',
-  insecureSkipVerify: false,
-  minVersion: '',
-  maxVersion: '',
-}
 
 /** The files and variables that contain a service account or name a kubeconfig. */
 type Surroundings = Readonly<{ disk: Disk; environment: Readonly<Record<string, string | undefined>> }>
@@ -66,7 +54,7 @@ function fromPod(wantsNamespace: boolean, { disk, environment }: Surroundings): 
     http: {
       ...defaultHttpClientOptions,
       authorization: { type: 'Bearer', credentials: '', credentialsFile: `${account}/token` },
-      tls: { ...plainTls, caFile: `${account}/ca.crt` },
+      tls: { ...defaultTlsOptions, caFile: `${account}/ca.crt` },
     },
     login: null,
     ownNamespace,
@@ -112,7 +100,7 @@ function fromKubeconfig(path: string, disk: Disk): Access {
   const http: HttpClientOptions = {
     ...defaultHttpClientOptions,
     tls: {
-      ...plainTls,
+      ...defaultTlsOptions,
       ca,
       caFile,
       cert,
@@ -152,7 +140,11 @@ function loginOf(user: Fields, cluster: Fields, path: string, disk: Disk, wrong:
     clientSecret: config.text('client-secret'),
     idToken: config.text('id-token'),
     refreshToken: config.text('refresh-token'),
-    tls: { ...plainTls, ca: Buffer.from(data, 'base64').toString(), caFile: data === '' ? config.text('idp-certificate-authority') : '' },
+    tls: {
+      ...defaultTlsOptions,
+      ca: Buffer.from(data, 'base64').toString(),
+      caFile: data === '' ? config.text('idp-certificate-authority') : '',
+    },
   }
 }
 

@@ -1,5 +1,5 @@
 // Blocks for tests: written from plain rows, read back into plain rows.
-import { labelsFromObject, printLabels, type Labels } from '../../../src/model/labels.ts'
+import { labelsFromObject, printLabels } from '../../../src/model/labels.ts'
 import { SampleColumns, type SeriesSet } from '../../../src/model/samples.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
@@ -53,8 +53,4 @@ export function readAll(set: SeriesSet): Record<string, Sample[]> {
     out[printLabels(set.labels(i))] = Array.from({ length: columns.length }, (_, k) => [columns.times[k]!, columns.values[k]!])
   }
   return out
-}
-
-export function labelsText(labels: Labels): string {
-  return printLabels(labels)
 }
