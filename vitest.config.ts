@@ -3,22 +3,22 @@ import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { longTests } from './test/support/long-tests.ts'
 
-// These tests leave nothing behind. One process runs many of their files, so it loads and optimizes the sources once.
-// The soak test is excluded because it measures the memory of its process
-const simulated = ['test/sim/!(soak).test.ts']
-const unit = ['test/{unit,conformance,tidy}/**/*.test.ts']
 const long = Object.keys(longTests)
 
 const root = import.meta.dirname.replaceAll('\\', '/')
 /** The program's sources, except for the web application, whose JSX Node cannot load. */
 const sources = new RegExp(`${root.replace(/[^\w/]/g, '\\$&')}/(actors|cluster|protocols|src(?!/ui/))/`)
 
-/** On a clean clone Vitest knows no durations, and would start these small files last. */
-const longest = /\/(twin\/twin|sim\/(hive|promql-scripts|storage-crash))\.test\.ts$/
+/** Files that take long, the longest first. A clean clone has no durations of an earlier run to go by. */
+const longest = ['twin/twin', 'e2e/web-application', 'sim/hive-scripts', 'twin/pair', 'sim/hive', 'compatibility/interface']
 
+/** Files that mostly wait for other programs come before those that only compute, so that no core is idle at the end. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => (longest.test(moduleId) ? 0 : 1)
+    const rank = ({ moduleId }: TestSpecification): number => {
+      const at = longest.findIndex((name) => moduleId.endsWith(`/test/${name}.test.ts`))
+      return at >= 0 ? at : longest.length + (/\/test\/(e2e|peers|bench)\//.test(moduleId) ? 0 : 1)
+    }
     // Files of a project stay together, because a process is only reused for the next file of its project
     return (await super.sort(files)).sort((a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b))
   }
@@ -41,12 +41,11 @@ export default defineConfig({
     maxWorkers: 4,
     sequence: { sequencer: LongestFirst },
     reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/summary-reporter.ts'],
-    // Projects start in the order of their names. The long files come first, and the short ones fill the gaps at the end
     projects: [
-      { extends: true, test: { name: 'isolated', include: ['test/**/*.test.ts'], exclude: [...simulated, ...unit, ...long] } },
+      // Each of these has a process of its own, because some measure its memory
       { extends: true, test: { name: 'long', include: long } },
-      { extends: true, test: { name: 'simulated', include: simulated, exclude: long, isolate: false } },
-      { extends: true, test: { name: 'unit', include: unit, exclude: long, isolate: false } },
+      // One process runs many files, so it loads and optimizes the sources once. A file must leave nothing behind
+      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: long, isolate: false } },
     ],
   },
 })

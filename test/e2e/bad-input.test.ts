@@ -28,8 +28,10 @@ const drip: Handler = (_, response) => {
 }
 const drop: Handler = (_, response) => response.destroy()
 const gzip = { 'Content-Encoding': 'gzip' }
-/** Replaced once it has been tested, because unpacking it again and again takes much CPU time. */
-let bomb = answer(text, gzipSync(Buffer.alloc(260 << 20, 'm 1\n'), { level: 1 }), gzip)
+/** Targets that cost much CPU time with each scrape hang up once they have been tested. */
+let areCostlyTested = false
+// Members of a gzip stream may simply follow each other
+const bomb = answer(text, Buffer.concat(Array(65).fill(gzipSync(Buffer.alloc(4 << 20, 'm 1\n'), { level: 1 }))), gzip)
 const many = Array.from({ length: 500 }, (_, i) => `m{i="${i}"} ${i}\n`).join('')
 
 type BadTarget = readonly [what: string, handler: Handler, options: string, error: RegExp]
@@ -61,7 +63,7 @@ const badTargets: readonly BadTarget[] = [
   ['a long label name', answer(text, `m{${'a'.repeat(80)}="1"} 1\n`), 'label_name_length_limit: 40', /label_name_length_limit/],
   ['a long label value', answer(text, `m{a="${'1'.repeat(99)}"} 1\n`), 'label_value_length_limit: 60', /label_value_length_limit/],
   // Which limit it meets first depends on the machine
-  ['a bomb', (request, response) => bomb(request, response), '', /body size limit exceeded|too large for the memory limit|deadline exceeded/],
+  ['a bomb', (request, response) => (areCostlyTested ? drop : bomb)(request, response), '', /body size limit exceeded|too large for the memory limit|deadline exceeded/],
   // HTTP
   ['broken gzip', answer(text, 'this is not gzip', gzip), '', /gzip|header/i],
   ['gzip cut short', answer(text, gzipSync(many).subarray(0, 200), gzip), '', /gzip|EOF|unexpected end/i],
@@ -96,9 +98,10 @@ async function rawTarget(speak: (socket: Socket) => void): Promise<string> {
   return `127.0.0.1:${(raw.address() as AddressInfo).port}`
 }
 
+const endlessHeader = Buffer.from(`HTTP/1.1 200 OK\r\nX: ${'a'.repeat(11 << 20)}`)
 const rawTargets: readonly (readonly [what: string, speak: (socket: Socket) => void, error: RegExp])[] = [
   ['noise', (socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n'), /malformed HTTP response "SSH-2.0/],
-  ['an endless header', (socket) => socket.write(`HTTP/1.1 200 OK\r\nX: ${'a'.repeat(11 << 20)}`), /headers exceeded the limit/],
+  ['an endless header', (socket) => (areCostlyTested ? socket.destroy() : socket.write(endlessHeader)), /headers exceeded the limit/],
 ]
 
 type ActiveTarget = Readonly<{ labels: Record<string, string>; health: string; lastError: string }>
@@ -136,43 +139,41 @@ afterAll(async () => {
 })
 
 describe('bad targets', () => {
-  let targets: Map<string, ActiveTarget>
-  const look = async (): Promise<readonly ActiveTarget[]> => {
-    const { activeTargets } = await server.api<{ activeTargets: ActiveTarget[] }>('targets', { state: 'active' })
-    targets = new Map(activeTargets.map((target) => [target.labels['job']!, target]))
-    return activeTargets
-  }
+  const errors = new Map([
+    ...badTargets.map(([, , , error], i) => [`bad${i}`, error] as const),
+    ...rawTargets.map(([, , error], i) => [`raw${i}`, error] as const),
+    ['refused', /refused|no such host|ENOTFOUND|lookup/],
+  ])
+  /** By job: the first state with the expected error, or else the latest. */
+  const targets = new Map<string, ActiveTarget>()
+  const hasFailed = (job: string): boolean => errors.get(job)?.test(targets.get(job)?.lastError ?? '') === true
   beforeAll(async () => {
-    await until(
-      'every target was scraped',
-      async () => {
-        const all = await look()
-        return all.length === badTargets.length + rawTargets.length + 3 && all.every(({ health }) => health !== 'unknown')
-      },
-      20_000,
-    )
-  })
-  afterAll(() => void (bomb = drop))
-  const down = async (job: string, error: RegExp): Promise<void> => {
-    // on a busy machine a scrape may have run out of time before it came to what is wrong
-    for (let n = 0; n < 20 && !error.test(targets.get(job)!.lastError); n++) {
-      await new Promise((resolve) => setTimeout(resolve, intervalMs))
-      await look()
+    // On a busy machine, a scrape may time out before it comes to the fault
+    const haveAllFailed = async (): Promise<boolean> => {
+      const { activeTargets } = await server.api<{ activeTargets: ActiveTarget[] }>('targets', { state: 'active' })
+      for (const target of activeTargets) if (!hasFailed(target.labels['job']!)) targets.set(target.labels['job']!, target)
+      return errors.keys().every(hasFailed)
     }
+    // The tests below name the targets that have not
+    await until('every target has failed', haveAllFailed, 30_000, 200).catch(() => {})
+    areCostlyTested = true
+  })
+  const down = async (job: string): Promise<void> => {
+    const error = errors.get(job)!
     const target = targets.get(job)!
     expect({ health: target.health, lastError: target.lastError }).toEqual({ health: 'down', lastError: expect.stringMatching(error) })
     expect(target.lastError.length).toBeLessThan(2000)
     expect(target.lastError).not.toMatch(/BUG|undefined|\[object/)
-    // health is told at once, the sample is stored a little later
+    // health is reported at once, the sample is stored a little later
     const up = (): Promise<number | null> => server.value(`max(max_over_time(up{job="${job}"}[1m]))`)
     await until('its scrape is stored', async () => (await up()) !== null, 5_000)
     expect(await up()).toBe(0)
     // a scrape that fails leaves nothing but its report
     expect(await server.value(`count(last_over_time({job="${job}",__name__!~"up|scrape_.*"}[1m]))`)).toBeNull()
   }
-  for (const [i, [what, , , error]] of badTargets.entries()) it(`answering with ${what}`, () => down(`bad${i}`, error))
-  for (const [i, [what, , error]] of rawTargets.entries()) it(`answering with ${what}`, () => down(`raw${i}`, error))
-  it('not answering', () => down('refused', /refused|no such host|ENOTFOUND|lookup/))
+  for (const [i, [what]] of badTargets.entries()) it(`answering with ${what}`, () => down(`bad${i}`))
+  for (const [i, [what]] of rawTargets.entries()) it(`answering with ${what}`, () => down(`raw${i}`))
+  it('not answering', () => down('refused'))
 })
 
 describe('bad remote writes', () => {

@@ -3,7 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { isBuilt } from '../../src/cli/build/inputs.js'
@@ -19,9 +19,16 @@ const launcher = join(folder, 'node_modules/.bin/promhive')
 let home: ServerHome
 let server: Server
 beforeAll(async () => {
-  const packed = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], { cwd: root, encoding: 'utf8', stdio: 'pipe' })
+  // npm would take many seconds to read node_modules/ and to compress dist/, so it gets a copy without them
+  const copy = join(folder, 'copy')
+  cpSync(root, copy, {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => !/^(\.git|node_modules|dist.*|data|test)$/.test(relative(root, path)),
+  })
+  const packed = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], { cwd: copy, encoding: 'utf8', stdio: 'pipe' })
   const [{ files }] = Object.values(JSON.parse(packed) as Record<string, { files: { path: string }[] }>) as [{ files: { path: string }[] }]
-  for (const { path } of files) if (!path.startsWith('dist/')) cpSync(join(root, path), join(image, path))
+  for (const { path } of files) cpSync(join(root, path), join(image, path))
   const { bin } = JSON.parse(readFileSync(join(image, 'package.json'), 'utf8')) as { bin: { promhive: string } }
   mkdirSync(join(launcher, '..'))
   symlinkSync(join(image, bin.promhive), launcher)

@@ -1,12 +1,12 @@
 // Access to the server, its Alertmanager and its Pushgateway from a real browser. All host names lead to loopback, and everything is plain
 // HTTP, over which browsers send no Sec-Fetch-Site.
-import { execFileSync } from 'node:child_process'
 import { createServer, request, type RequestListener, type Server as HttpServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import bcrypt from 'bcryptjs'
-import { chromium, type Browser, type Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
@@ -88,10 +88,7 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     })
     server = await home.start(`--alertmanager.config.file=${join(home.path, 'am.yml')}`)
     ports.server = Number(new URL(server.url).port)
-    browser = await chromium.launch({
-      executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
-      args: ['--no-sandbox', '--no-proxy-server', '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
-    })
+    browser = await startBrowser('--no-proxy-server', '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1')
     page = await browser.newPage({ httpCredentials: { username: 'alice', password: 'secret' } })
     page.setDefaultTimeout(20_000)
     page.on('dialog', (dialog) => void dialog.accept())

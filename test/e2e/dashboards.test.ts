@@ -1,10 +1,10 @@
 // Dashboards in a real browser, against a real server. With UPDATE=1 the pictures of docs/web.md are taken anew.
-import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { chromium, type Browser, type Page, type Request } from 'playwright-core'
+import type { Browser, Page, Request } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
@@ -41,10 +41,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
       flags: ['--storage.workers=1'],
     })
     server = await home.start(`--web.dashboards=${join(home.path, 'boards')}`)
-    browser = await chromium.launch({
-      executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
-      args: ['--no-sandbox'],
-    })
+    browser = await startBrowser()
     page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
     page.setDefaultTimeout(20_000)
     page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))

@@ -110,7 +110,7 @@ const lives: readonly (readonly [what: string, flags: readonly string[], kills: 
   [
     ' while blocks are cut and compacted',
     ['--storage.tsdb.min-block-duration=10s', '--storage.tsdb.max-block-duration=1m', '--storage.tsdb.block-reload-interval=1s'],
-    8,
+    4,
   ],
   ['', [], 4],
 ]
@@ -141,8 +141,8 @@ it.for(variants(lives))('loses no acknowledged sample%s', { timeout: long ? 1_80
     }
     const loads = Array.from({ length: writers }, (_, writer) => load.write(server, writer, rng))
     const before = load.batches
-    // A batch spans about 200 ms, so eight rounds fill more than two blocks, however slow the machine is
-    await until('the load is real', () => load.batches >= before + 16, 60_000)
+    // A batch spans about 200 ms, so four rounds fill more than two blocks, however slow the machine is
+    await until('the load is real', () => load.batches >= before + 32, 60_000)
     await sleep(rng.below(400))
     await server.stop('SIGKILL')
     await Promise.all(loads)

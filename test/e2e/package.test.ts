@@ -1,13 +1,15 @@
-// The package as other programs get it. Every run builds the libraries and compiles and runs a program against them (build.test.ts does so
+// The package as other programs get it. Every run compiles and runs a program against the built libraries (build.test.ts does so
 // with the built program, without any other package). LONG=1 packs the whole and installs it in empty folders: from a file by npm and pnpm,
 // and from a git address by npm, on each Node that Promhive runs on.
 import { execFile } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { buildLibraries } from '../../src/cli/build/libraries.ts'
+import { areLibrariesBuilt } from '../support/build.ts'
+import { isLong } from '../support/long-tests.ts'
 import { freePort, installed, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
@@ -70,7 +72,8 @@ async function compile(folder: string, text: string): Promise<string> {
   writeFileSync(join(folder, 'program.ts'), text)
   const options = {
     strict: true,
-
+    // The first test checks the package's declarations, and with them all those of Node
+    skipLibCheck: text !== program,
     module: 'nodenext',
     target: 'es2023',
     types: ['node'],
@@ -90,7 +93,8 @@ describe('the libraries', () => {
     mkdirSync(join(home, 'dist'), { recursive: true })
     copyFileSync(join(root, 'package.json'), join(home, 'package.json'))
     writeFileSync(join(directory.path, 'package.json'), '{"type": "module"}')
-    await buildLibraries(root, join(home, 'dist/lib'))
+    if (areLibrariesBuilt() && !isLong) cpSync(join(root, 'dist/lib'), join(home, 'dist/lib'), { recursive: true })
+    else await buildLibraries(root, join(home, 'dist/lib'))
   })
   afterAll(() => directory.remove())
 
@@ -138,7 +142,7 @@ describe('the libraries', () => {
 })
 
 const missing = missingPrograms('npm', 'git')
-describe.skipIf(process.env['LONG'] !== '1' || missing !== '')(`the package${missing === '' ? '' : ` (${missing})`}`, () => {
+describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : ` (${missing})`}`, () => {
   const directory = temporaryDirectory()
   const running: Process[] = []
   afterAll(async () => {

@@ -2,8 +2,9 @@
 // That of a dashboard is taken by dashboards.test.ts.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { chromium, type Browser, type Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
@@ -127,10 +128,7 @@ describe.skipIf(!isWanted)('pictures', () => {
   const ends: (() => unknown)[] = []
   beforeAll(async () => {
     await buildUiIfStale()
-    browser = await chromium.launch({
-      executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
-      args: ['--no-sandbox'],
-    })
+    browser = await startBrowser()
   }, 120_000)
   afterAll(async () => {
     await browser?.close()

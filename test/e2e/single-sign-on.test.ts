@@ -1,8 +1,7 @@
 // LONG=1: a real browser signs in at a real OpenID provider, for a lone node and for a hive.
-import { execFileSync } from 'node:child_process'
-import { chromium } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bearer, shapes, startGuarded } from '../support/access/guarded.ts'
+import { startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { clientSecret, startProvider } from '../support/access/oidc-provider.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -49,10 +48,7 @@ describe.skipIf(!process.env.LONG || missingPrograms('chromium') !== '').each(sh
       samples: [[1, Date.now()]],
     }))
     await fetch(`${first}/api/v1/write`, { method: 'POST', headers: bearer('admin'), body: compressed(encodeV1(series)) })
-    browser = await chromium.launch({
-      executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
-      args: ['--no-sandbox', '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
-    })
+    browser = await startBrowser('--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1')
   }, 240_000)
   afterAll(() => Promise.all([browser?.close(), guarded?.stop(), provider?.stop()]))
 

@@ -1,10 +1,10 @@
 // The web application in a real browser, against a real server with an Alertmanager inside. One browser and one server for all tests.
-import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { chromium, type Browser, type Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -62,10 +62,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ],
     })
     server = await home.start(`--alertmanager.config.file=${join(home.path, 'am.yml')}`)
-    browser = await chromium.launch({
-      executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
-      args: ['--no-sandbox'],
-    })
+    browser = await startBrowser()
     page = await browser.newPage({ viewport: { width: 320, height: 700 } })
     page.setDefaultTimeout(20_000)
     // violations of the policy are reported on the console, too

@@ -4,12 +4,13 @@ import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { variants } from '../support/long-tests.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 
-it.each([1, 3])('series of a Prometheus go on as the same ones, with %i workers', async (workers) => {
+it.each(variants([3, 1]))('series of a Prometheus go on as the same ones, with %i workers', async (workers) => {
   const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, { ...smallWorld, shards: 8, workers })
   const model = new StorageModel()
   const names = Array.from({ length: 20 }, (_, i) => `s${i}`)

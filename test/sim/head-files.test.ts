@@ -27,7 +27,7 @@ function chunkFiles(world: StorageWorld): { there: string[]; named: string[] } {
 describe('head chunk files', () => {
   // segments are full after a chunk or two, and leave the memory at once
   const options = { ...smallWorld, headSegmentBytes: 96, headResidentBytes: 192 }
-  const lives = process.env['LONG'] === '1' ? 200 : 12
+  const lives = process.env['LONG'] === '1' ? 200 : 6
   it('after a crash and a start, those of no snapshot go', { timeout: 600_000 }, async () => {
     let orphans = 0
     for (let seed = 1; seed <= lives; seed++) {

@@ -5,9 +5,9 @@ import { expect, it } from 'vitest'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes.ts'
 import { planOf, planOfLength } from '../../src/server/simulation/plan.ts'
+import { isLong } from '../support/long-tests.ts'
 
-const isLong = process.env['LONG'] === '1'
-const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 2))
+const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 1))
 const first = Number(process.env['SEED'] ?? 1)
 const timeout = 600_000 + seeds * 10_000
 

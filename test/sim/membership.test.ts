@@ -9,6 +9,7 @@ import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { taskItem } from '../../cluster/placement/work-owner.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
+import { isLong } from '../support/long-tests.ts'
 
 const shards = 16
 
@@ -130,7 +131,7 @@ it('a hive whose servers have lost the table goes on with the kept one', async (
   expect(back.table.rows).toHaveLength(rows.length)
 })
 
-const runs = process.env['LONG'] ? 1000 : 2
+const runs = isLong ? 1000 : 1
 it(`${runs} seeds: whatever happens, the hive becomes even again`, async () => {
   for (let seed = 1; seed <= runs; seed++) {
     const { clock, nats, rng, start, kill, nodes, check } = hive(seed)

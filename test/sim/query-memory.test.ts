@@ -12,12 +12,13 @@ import { labelsFromObject } from '../../src/model/labels.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { seriesBackend } from '../../src/server/prometheus/series-backend.ts'
+import { variants } from '../support/long-tests.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_699_999_920_000
 const series = 2_000
 
-describe.each([1, 3])('%i workers', (workers) => {
+describe.each(variants([3, 1]))('%i workers', (workers) => {
   const memory = { ...memoryBudget(Infinity), queryBytes: 24 << 20, headBytes: 0 }
   const options = { ...smallWorld, chunkRangeMs: 7_200_000, walSegmentBytes: 8 << 20, shards: 4, workers, memory }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, options)

@@ -11,6 +11,7 @@ import { loadConfig } from '../../src/config/prometheus-config.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../src/ports/simulated/http.ts'
 import { memoryFiles } from '../support/config-files.ts'
+import { variants } from '../support/long-tests.ts'
 import { RecordingAppender } from '../support/remote-write.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
@@ -201,7 +202,7 @@ describe('remote write', () => {
     await life.stop()
   })
 
-  it.each([1, 2, 3, 4, 5, 6])('killed again and again, seed %i: nothing is lost', async (seed) => {
+  it.each(variants([1, 2, 3, 4, 5, 6], 2))('killed again and again, seed %i: nothing is lost', async (seed) => {
     const rng = seededRng(seed)
     const life = new Life(seed)
     life.isStrict = true

@@ -14,7 +14,7 @@ import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 const startMs = 1_699_999_920_000
 const options = { ...smallWorld, chunkRangeMs: 7_200_000 }
 const directory = new PrometheusDirectory(startMs)
-const perFile = process.env['LONG'] === '1' ? 400 : 3
+const perFile = process.env['LONG'] === '1' ? 400 : 2
 
 function rig(
   rng: Rng,

@@ -18,6 +18,7 @@ import {
   type ToWorker,
 } from '../../actors/storage-shard/shared/worker-protocol.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
+import { variants } from '../support/long-tests.ts'
 import { everything } from '../support/storage/model.ts'
 import { smallWorld } from '../support/storage/world.ts'
 
@@ -127,7 +128,7 @@ async function expected(log: readonly WorkerRecord[]): Promise<unknown> {
   return life.samples()
 }
 
-it.each(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [1, 2, 3])(
+it.each(variants([1, 2, 3, 4, 5, 6, 7, 8]))(
   'snapshots that records overtake are whole after a crash, seed %i',
   { timeout: 120_000 },
   async (seed) => {

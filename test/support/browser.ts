@@ -7,10 +7,14 @@ import { chromium } from 'playwright-core'
 import { expect } from 'vitest'
 import { buildUiIfStale } from './build.ts'
 
-export async function startBrowser() {
+/** Without these, Chromium emulates a GPU. */
+const lightFlags = ['--disable-gpu', '--disable-gpu-rasterization', '--disable-software-rasterizer']
+
+/** @param flags further flags of Chromium. */
+export async function startBrowser(...flags: readonly string[]) {
   await buildUiIfStale()
   const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim()
-  return chromium.launch({ executablePath, args: ['--no-sandbox'] })
+  return chromium.launch({ executablePath, args: ['--no-sandbox', ...lightFlags, ...flags] })
 }
 
 /** Like `expect.poll`, with enough time for a busy machine. */

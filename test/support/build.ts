@@ -18,6 +18,12 @@ export async function buildUiIfStale(): Promise<void> {
   await buildUi(join(root, 'src'), join(root, 'dist/ui'))
 }
 
+/** The build does not record the inputs of the libraries either. */
+export function areLibrariesBuilt(): boolean {
+  const builtMs = changedMs('dist/lib/client.cjs')
+  return ['package-lock.json', ...below('src'), ...below('protocols')].every((path) => changedMs(path) < builtMs)
+}
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   if (isBuilt(root)) await buildUiIfStale()
   else await (await import('../../src/cli/build/bundle.ts')).build()

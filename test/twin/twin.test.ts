@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
+import { isLong } from '../support/long-tests.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
@@ -21,13 +22,14 @@ const directory = temporaryDirectory()
 afterAll(directory.remove)
 const current = env['TWIN_LAUNCHER'] ?? program
 const released = launcherOf(releases.at(-1), directory.path)
-const names = env['TWIN_SHAPES']?.split(',') ?? Object.keys(shapes)
+// A server with a bucket has one worker too, so the short run does without that shape
+const names = env['TWIN_SHAPES']?.split(',') ?? Object.keys(shapes).filter((name) => env['TWIN'] === '1' || isLong || name !== 'one worker')
 const common = {
   shapes: names.filter((name) => name !== 'a hive' || natsMissing === ''),
   programs: { current, released: released || current },
 }
 
-const short = { ...common, seed: 1, size: { series: 5000, samples: 100_000, hours: 24 }, drawn: 2, isThorough: false, liveEvents: [] }
+const short = { ...common, seed: 1, size: { series: 5000, samples: 50_000, hours: 24 }, drawn: 1, isThorough: false, liveEvents: [] }
 
 function drawnPlan(seed: number) {
   const rng = seededRng(seed).fork().fork()

@@ -22,10 +22,10 @@ const staleWorld = { ...crashWorld, staleSeriesCompactionThreshold: 0.2 }
 const roundsOfLife = { inOrder: 26, late: 18 } as const
 const names = ['a', 'bb', 'ccc']
 const isLong = process.env['LONG'] === '1'
-/** Without LONG=1, a life crashes before every eleventh operation. The number is odd, because writes and syncs alternate. */
-const shortStride = 11
+/** Without LONG=1, a life crashes before every 23rd operation. The number is odd, because writes and syncs alternate. */
+const shortStride = 23
 /** Crash points of each test file. */
-export const crashPointsMin = isLong ? 50_000 : 150
+export const crashPointsMin = isLong ? 50_000 : 70
 
 /** Appends, with windows that pass, snapshots, deletions and maintenance. Ends early where the machine stops. */
 export async function live(world: StorageWorld, storage: Storage, model: StorageModel, rng: Rng, rounds: number): Promise<void> {

@@ -146,7 +146,7 @@ describe('OTLP', () => {
     expect([partly.status, await partly.json()]).toEqual([200, { partialSuccess: { rejectedDataPoints: '2', errorMessage: 'a is late' } }])
     const bomb = await fetch(
       `${rig.url}/api/v1/otlp/v1/metrics`,
-      bytes(gzipSync(new Uint8Array(130 << 20)), { ...type, 'Content-Encoding': 'gzip' }),
+      bytes(Buffer.concat(Array(130).fill(gzipSync(new Uint8Array(1 << 20)))), { ...type, 'Content-Encoding': 'gzip' }),
     )
     expect(bomb.status).toBe(413)
   })

@@ -5,6 +5,7 @@ import type { LogReadFailure } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { seededRng, type Rng } from '../../../src/base/rng.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { isLong, variants } from '../../support/long-tests.ts'
 
 const segmentBytes = 24 << 10
 const open = (disk: SimulatedDisk): Promise<EmbeddedLog> =>
@@ -80,7 +81,7 @@ describe('crash at every operation', () => {
     const operations = await count()
     expect(operations).toBeGreaterThan(80)
     for (let at = 1; at <= operations; at++) {
-      for (const seed of [1, 2]) {
+      for (const seed of variants([1, 2])) {
         const context = `seed ${seed}, stop at ${at}`
         const disk = simulatedDisk(seededRng(seed * 1000 + at))
         const acknowledged: Acknowledged[] = []
@@ -122,7 +123,7 @@ describe('damage', () => {
   }
 
   it('anywhere but in the last batch is told, never read as data, and costs only the records it hit', async () => {
-    for (let seed = 1; seed <= (process.env['LONG'] === '1' ? 120 : 20); seed++) {
+    for (let seed = 1; seed <= (isLong ? 120 : 20); seed++) {
       const rng = seededRng(seed)
       const { disk, acknowledged } = await filled(rng, 120)
       const names = disk.list('/wal')

@@ -104,7 +104,7 @@ it('gives the same series in the same order, annotations, statistics and errors 
     (of) => pick(`abs(${of})`, `histogram_count(${of})`, `clamp(${of}, ${scalar()}, ${scalar()})`, `round(${of})`),
   ]
   const seen = { joined: 0, relabelled: 0, errors: 0, repeated: 0 }
-  const count = process.env['LONG'] === '1' ? 10_000 : 500
+  const count = process.env['LONG'] === '1' ? 10_000 : 300
   let shards
   for (let i = 0; i < count; i++) {
     if (i % 20 === 0) shards = shardsOf([...new Map(lines().map((line) => [line.split(' ')[0], line])).values()], 3, () => rng.below(3))

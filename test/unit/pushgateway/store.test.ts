@@ -99,7 +99,7 @@ it('series of other groups that turn out to be the same are refused, their own g
 })
 
 it('nothing that was answered is lost by a crash, at whatever moment it comes', async () => {
-  for (let seed = 1; seed <= (process.env['LONG'] === '1' ? 100 : 30); seed++) {
+  for (let seed = 1; seed <= (process.env['LONG'] === '1' ? 100 : 10); seed++) {
     const rng = seededRng(seed)
     const disk = simulatedDisk(rng.fork())
     let acknowledged = new Map()

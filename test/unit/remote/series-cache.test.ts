@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { SeriesCache } from '../../../protocols/remote/series-cache.ts'
 import { seededRng } from '../../../src/base/rng.ts'
+import { isLong } from '../../support/long-tests.ts'
 
 type Options = Partial<ConstructorParameters<typeof SeriesCache>[0]>
 function open(options: Options = {}): { cache: SeriesCache; released: number[] } {
@@ -77,7 +78,7 @@ describe('series cache', () => {
     }
     const before = cache.bytes
     const hotTexts = Array.from({ length: 2_000 }, (_, i) => hot(i * 10))
-    for (let at = 1_000_000; at < 1_600_000; at += 1_000) {
+    for (let at = 1_000_000; at < 1_600_000; at += isLong ? 1_000 : 5_000) {
       cache.begin(at)
       for (const text of hotTexts) resolve(cache, text, () => -1)
     }

@@ -12,6 +12,7 @@ import { Head, outcome, type HeadOptions } from '../../../src/tsdb/head/head.ts'
 import { labelValues } from '../../../src/tsdb/head/metadata.ts'
 import { checkSnapshot, restoreSnapshot } from '../../../src/tsdb/head/snapshot.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { isLong } from '../../support/long-tests.ts'
 import { halves } from '../../support/tsdb/floats.ts'
 import {
   expectSameLines,
@@ -26,7 +27,6 @@ import {
 import { snapshotBytes } from '../../support/tsdb/snapshot-bytes.ts'
 import { truncate } from '../../support/tsdb/truncate.ts'
 
-const isLong = process.env['LONG'] === '1'
 const hourMs = 3_600_000
 const dayMs = 24 * hourMs
 const shards = [0, 1]
@@ -148,7 +148,7 @@ it.each([1, 17, 256, 257, 4097, ...(isLong ? [4096, 16_384, 16_385, 70_000] : []
     }
     const check = (): void => {
       twins.expect([{ name: 'all', kind: '=', value: 'yes' }])
-      for (let i = 0; i < 4; i++) twins.expect(randomSelector(rng, count * 2))
+      for (let i = 0; i < (isLong ? 4 : 2); i++) twins.expect(randomSelector(rng, count * 2))
       const wanted = new Set(Array.from(twins.model.values(), ({ labels }) => labelValue(labels, 'few')))
       expectSameLines([...labelValues(twins.head, 'few', [], -Infinity, Infinity)].sort(), [...wanted].sort())
     }
