@@ -4,6 +4,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
 import { firstModulusOf } from '../../protocols/bus/shard-numbers.ts'
+import type { SendableRecord } from '../remote-write/log-merge.ts'
 import type { RetainedLog } from '../remote-write/manager.ts'
 import { pollEveryMs } from '../membership/timers.ts'
 import type { HiveLog } from './hive-log.ts'
@@ -101,7 +102,7 @@ export class SentLog implements RetainedLog {
     return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }
 
-  async *read(_shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
+  async *read(_shard: ShardId, from: Offset): AsyncGenerator<SendableRecord, void, undefined> {
     let next = from
     for (const record of this.#before) {
       if (record.offset !== next) continue

@@ -1,13 +1,13 @@
 // Rebuilds records from the samples in the local replica, so that remote write can send what was in a lost log. Each record holds one
 // second of samples, and its offset encodes that second, so any node can resume from it. These offsets lie just below the range of the
 // replacement log.
-import type { LogRecord } from '../../cluster/ports.ts'
 import { offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
 import { labelsKey } from '../../src/model/labels.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import type { Base } from '../remote-write/announced.ts'
+import type { SendableRecord } from '../remote-write/log-merge.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { Offset } from '../../src/model/ids.ts'
 
@@ -33,6 +33,12 @@ export type StoredRecordsDependencies = Readonly<{
 const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
+/** The time that an offset encodes; Infinity for the offset of a real record. */
+function timeOf(offset: Offset): number {
+  const second = (offset % offsetsPerLog) - (offsetsPerLog - seconds)
+  return second < 0 ? Infinity : (second + firstSecond) * 1000
+}
+
 /**
  * Yields records with the samples from offset `from` of a lost log on.
  * @param begin the first offset of the replacement log.
@@ -43,20 +49,23 @@ export async function* storedRecords(
   from: number,
   begin: Offset,
   life: number,
-): AsyncGenerator<LogRecord, void, undefined> {
+): AsyncGenerator<SendableRecord, void, undefined> {
   const offsets = secondsBefore(begin)
   const { fromMs, toMs } = await since(from - 1)
-  const firstMs = from > offsets ? (from - offsets + firstSecond) * 1000 : Math.floor(Math.max(fromMs, toMs - ageMsMax) / 1000) * 1000
+  // `from` may encode a second of an earlier log. The logs since then are lost too, and may have had older samples.
+  const oldestMs = Math.min(timeOf(from), from > offsets ? Infinity : fromMs)
+  const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
   const publisher = writer + life
   const refs = new Map<string, number>()
   const builder = new WriteBatchBuilder()
   let sequence = 0
-  const record = (timeMs: number, offset = offsets + secondOf(timeMs)): LogRecord => ({
+  const record = (timeMs: number, offset = offsets + secondOf(timeMs)): SendableRecord => ({
     offset,
     publisher,
     // Odd sequence numbers are reserved for the spooled duplicate of a record (hive-log.ts).
     sequence: (sequence += 2),
     bytes: builder.encode(timeMs),
+    isRebuilt: true,
   })
   for (let startMs = firstMs; startMs <= toMs; startMs += spanMs) {
     const found = await samples(startMs, Math.min(toMs, startMs + spanMs - 1))

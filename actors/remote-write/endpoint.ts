@@ -15,7 +15,6 @@ import { isStaleAt } from '../../src/model/staleness.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HttpClient } from '../../src/ports/http.ts'
 import { verdict } from '../../src/tsdb/head/ha-replicas.ts'
-import type { LogRecord } from '../../cluster/ports.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
 import { WriteRequestV1, WriteRequestV2, type SentExemplar, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
@@ -27,7 +26,7 @@ import { setBackTo } from '../storage-shard/shared/record-bounds.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
 import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
-import { LogMerge, type SendableLog } from './log-merge.ts'
+import { LogMerge, type SendableLog, type SendableRecord } from './log-merge.ts'
 import { begun, isToSend, readTo, repeated, type Reading } from './reading.ts'
 import { SampleFilter } from './sample-filter.ts'
 import { SentSeries } from './sent-series.ts'
@@ -329,7 +328,7 @@ export class Endpoint {
     }
   }
 
-  #take(shard: number, { offset, publisher, sequence, bytes }: LogRecord): void {
+  #take(shard: number, { offset, publisher, sequence, bytes, isRebuilt }: SendableRecord): void {
     const announced = this.#announced[shard]!
     this.#sinceTurn += 50
     const isNew = offset >= this.#at[shard * 2]!
@@ -352,7 +351,8 @@ export class Endpoint {
       }
       const verdicts = announced.judge(batch, this.#series.replicas)
       if (isNew) this.#entries(shard, offset, batch, verdicts)
-      else this.#noteTimes(announced, batch, verdicts)
+      // A rebuilt record may have gained samples since it was sent. If they were noted, the log's copies would be dropped as duplicates.
+      else if (isRebuilt !== true) this.#noteTimes(announced, batch, verdicts)
       announced.release(batch)
     }
     if (isNew) this.#passed(shard, offset)

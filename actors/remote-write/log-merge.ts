@@ -5,8 +5,12 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Log, LogReadFailure, LogRecord } from '../../cluster/ports.ts'
 import { appendedMsOf } from '../../protocols/bus/write-batch.ts'
 
-export type SendableLog = Pick<Log, 'read' | 'end'> &
+/** `isRebuilt`: the record stands in for those of a lost log. It has what the storage holds now, which may differ each time it is read. */
+export type SendableRecord = LogRecord & Readonly<{ isRebuilt?: boolean }>
+
+export type SendableLog = Pick<Log, 'end'> &
   Readonly<{
+    read: (shard: number, from: number) => AsyncIterable<SendableRecord>
     /** Whether other nodes write to the log too: then the samples of a series may come from several nodes, and late. */
     isShared?: boolean
     /** If one shard of a hive is presented as a single-shard log, this is its real number, for log messages. */
@@ -19,7 +23,13 @@ export type SendableLog = Pick<Log, 'read' | 'end'> &
     repeatedUntil?: number
   }>
 
-type Source = { readonly shard: number; next: number; records: AsyncIterator<LogRecord> | null; head: LogRecord | null; headMs: number }
+type Source = {
+  readonly shard: number
+  next: number
+  records: AsyncIterator<SendableRecord> | null
+  head: SendableRecord | null
+  headMs: number
+}
 
 /** An endpoint with more unread records than this in a shard has a backlog. */
 const behindRecords = 16
@@ -51,7 +61,7 @@ export class LogMerge {
   }
 
   /** Returns null at the end of the log. */
-  async next(): Promise<Readonly<{ shard: number; record: LogRecord }> | null> {
+  async next(): Promise<Readonly<{ shard: number; record: SendableRecord }> | null> {
     let first: Source | null = null
     for (const source of this.#sources) {
       if (source.head === null) await this.#fill(source)

@@ -277,7 +277,11 @@ export class RemoteWrite {
     const from = { done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
       const first = smallest(positions.done.map((row) => row[shard * 2]!))
-      if (this.#deps.log.isRebuilt?.(first) === true) return { offset: first - 1, publishers: [] }
+      if (this.#deps.log.isRebuilt?.(first) === true) {
+        // Rebuilt records may differ from those that were sent, so no request can be repeated unchanged, and no entry can be skipped.
+        reset(from, shard, first)
+        return { offset: first - 1, publishers: [] }
+      }
       const before = known.filter(({ offset }) => offset < first)
       for (const { offset, unwritten } of before.toReversed()) {
         const base = unwritten ?? this.#file.readBase(shard, offset)
@@ -398,4 +402,9 @@ function raise({ done, sending }: EndpointPositions, shard: number, offset: numb
     row[shard * 2] = offset
     row[shard * 2 + 1] = 0
   }
+}
+
+/** Moves every position in the shard to the start of the record at `offset`. */
+function reset({ done, sending }: EndpointPositions, shard: number, offset: number): void {
+  for (const row of [...done, ...sending]) row.set([offset, 0], shard * 2)
 }

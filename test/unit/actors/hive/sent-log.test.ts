@@ -35,7 +35,7 @@ function logs() {
     sent,
     take: (...offsets) => offsets.forEach((offset) => hear(recordOf(offset))),
     replace(...offsets) {
-      begin = first
+      begin = offsets[0]
       kept.push(...offsets.map(recordOf))
     },
     read: async (from) => (await Array.fromAsync(sent.read(0, from))).map(({ offset }) => offset),
@@ -86,4 +86,16 @@ it('makes records of the samples where those of the old log are gone, and goes o
   ])
   expect(await read(second + 1)).toEqual(found.slice(1))
   expect(sent.isRebuilt(second)).toBe(true)
+})
+
+it('resumes at the same second if the replacement log is lost too', async () => {
+  const { replace, sent } = logs()
+  const read = async (from) =>
+    (await Array.fromAsync(sent.read(0, from)))
+      .filter(({ isRebuilt }) => isRebuilt)
+      .map(({ offset, bytes }) => ({ offset, values: [...decodeWriteBatch(bytes).values] }))
+  replace(first)
+  const [, { offset }] = await read(3)
+  replace(2 * first)
+  expect((await read(offset)).flatMap(({ values }) => values)).toEqual([1_000, 70_000])
 })
