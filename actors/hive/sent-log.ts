@@ -102,16 +102,17 @@ export class SentLog implements RetainedLog {
     return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }
 
-  async *read(_shard: ShardId, from: Offset): AsyncGenerator<SendableRecord, void, undefined> {
+  async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {
     let next = from
-    for (const record of this.#before) {
+    const before = lacksRefs ? [] : this.#before
+    for (const record of before) {
       if (record.offset !== next) continue
       yield record
       next++
     }
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     if (next < begin) {
-      if (next - 1 !== this.#before.at(-1)?.offset) yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
+      if (next - 1 !== before.at(-1)?.offset) yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
       next = begin
     }
     if (next > this.end()) return

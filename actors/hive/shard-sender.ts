@@ -11,11 +11,12 @@ import { splitLogOf } from '../../cluster/placement/plan-splits.ts'
 import type { SharedLog, VersionedValue } from '../../cluster/ports.ts'
 import { logOf } from '../../protocols/bus/cluster-table.ts'
 import type { PeerRequest } from '../../protocols/bus/peer-message.ts'
+import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
 import { leaderOf, type Membership } from '../membership/membership.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../remote-write/manager.ts'
 import type { PositionsFile } from '../remote-write/positions-file.ts'
-import { operations } from '../storage-shard/shared/operations.ts'
+import { operations, type SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { HiveLog } from './hive-log.ts'
 import { SplitSending } from './split-sending.ts'
@@ -233,10 +234,7 @@ export class ShardSender {
     this.#unsaved = null
     const stored: StoredRecordsDependencies = {
       since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
-      samples: async (startMs, endMs) => {
-        const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
-        return [...(await workers.requestAbout([shard], operations.samples, range)).flat(), ...(await this.#splits.movedSamples(range))]
-      },
+      samples: (startMs, endMs) => this.#storedSamples(startMs, endMs),
       base: (first) => {
         const offset = file.bases(shard).findLast((one) => one < first)
         return offset === undefined ? null : file.readBase(shard, offset)
@@ -259,6 +257,17 @@ export class ShardSender {
       throw thrown
     }
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
+  }
+
+  /** The samples in a range that were in this shard's log, wherever they are stored now. Throws UNAVAILABLE. */
+  async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
+    const { shard, membership, workers } = this.#deps
+    const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
+    const own = await workers.requestAbout([shard], operations.samples, range)
+    // A replica drops the series of its child before the table lists the child.
+    if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
+      throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
+    return [...own.flat(), ...(await this.#splits.movedSamples(range))]
   }
 
   /** Where to start if no node knows the progress: at a split that has just happened, or after the oldest base of the lost log. */

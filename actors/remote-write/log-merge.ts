@@ -10,7 +10,10 @@ export type SendableRecord = LogRecord & Readonly<{ isRebuilt?: boolean }>
 
 export type SendableLog = Pick<Log, 'end'> &
   Readonly<{
-    read: (shard: number, from: number) => AsyncIterable<SendableRecord>
+    /** @param lacksRefs the reader began in a lost log. It may not know that log's refs, so all records of it must be rebuilt. */
+    read: (shard: number, from: number, lacksRefs?: boolean) => AsyncIterable<SendableRecord>
+    /** Whether the record was lost with an earlier log and is rebuilt from the storage. Reading such a record requires no base. */
+    isRebuilt?: (offset: number) => boolean
     /** Whether other nodes write to the log too: then the samples of a series may come from several nodes, and late. */
     isShared?: boolean
     /** If one shard of a hive is presented as a single-shard log, this is its real number, for log messages. */
@@ -25,6 +28,7 @@ export type SendableLog = Pick<Log, 'end'> &
 
 type Source = {
   readonly shard: number
+  readonly lacksRefs: boolean
   next: number
   records: AsyncIterator<SendableRecord> | null
   head: SendableRecord | null
@@ -48,7 +52,14 @@ export class LogMerge {
     this.#log = log
     this.#logger = logger
     this.#onLost = onLost
-    this.#sources = from.map((next, shard) => ({ shard, next, records: null, head: null, headMs: 0 }))
+    this.#sources = from.map((next, shard) => ({
+      shard,
+      lacksRefs: log.isRebuilt?.(next) === true,
+      next,
+      records: null,
+      head: null,
+      headMs: 0,
+    }))
   }
 
   get isBehind(): boolean {
@@ -79,7 +90,7 @@ export class LogMerge {
     const isOpened = source.records === null
     if (source.records === null) {
       if (source.next > this.#log.end(shard)) return
-      source.records = this.#log.read(shard, source.next)[Symbol.asyncIterator]()
+      source.records = this.#log.read(shard, source.next, source.lacksRefs)[Symbol.asyncIterator]()
     }
     try {
       const { done, value } = await source.records.next()

@@ -45,8 +45,6 @@ export interface RetainedLog extends SendableLog {
   readonly beginNew?: number | undefined
   /** The first record that still exists. */
   first(shard: number): number
-  /** Whether the record was lost with an earlier log and is rebuilt from the storage. Reading such a record requires no base. */
-  isRebuilt?(offset: number): boolean
   keepFrom(shard: number, offset: number): Promise<void>
 }
 
