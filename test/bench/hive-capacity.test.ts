@@ -19,6 +19,7 @@ import { root } from '../support/server.ts'
 
 const { env } = process
 const intervalSeconds = Number(env['INTERVAL'] ?? 30)
+const parts = 4
 const graphSeconds = 60
 const stepsOfGraph = 60
 
@@ -94,7 +95,11 @@ it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
       const say = (text: string): void => console.log(`${count} nodes, ${text}`)
       await system.configure(configOf(jobs, system.discovered))
       turns.fill(0)
-      system.discover(jobs.map((job) => JSON.stringify(groupsOf(job))))
+      // Gradually, because all nodes share this machine. If their acks were late, they would spool records, which takes much memory
+      for (let part = 1; part <= parts; part++) {
+        system.discover(jobs.map((job) => JSON.stringify(groupsOf(job).filter((_, i) => i % parts < part))))
+        if (part < parts) await sleep(intervalSeconds * 500)
+      }
       await until('all targets have been scraped twice', () => turns.every((turn) => turn >= 2), 600_000, 1_000)
       // Followers apply their records up to ten seconds later
       await sleep(10_000)
