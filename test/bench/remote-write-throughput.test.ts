@@ -8,16 +8,16 @@ import { clusterTargets } from '../support/kubernetes/cluster-metrics.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 
 const connections = 4
-const intervalMs = 5_000
+const rounds = 3
 /** All samples lie within an hour, so that no connection can be so far ahead that those of another are too old. */
-const steps = 480
+const intervalMs = 5_000
 const shapes = [
-  { name: 'live', seriesOfRequest: 2_000, samplesOfSeries: 1 },
-  { name: 'backfill', seriesOfRequest: 250, samplesOfSeries: 20 },
+  { name: 'live', seriesOfRequest: 2_000, samplesOfSeries: 1, steps: 200 },
+  { name: 'backfill', seriesOfRequest: 250, samplesOfSeries: 20, steps: 600 },
 ]
 
 /** For each connection its requests. A series always takes the same connection. */
-function requestsOf(series, { seriesOfRequest, samplesOfSeries }): Uint8Array[][] {
+function requestsOf(series, { seriesOfRequest, samplesOfSeries, steps }): Uint8Array[][] {
   const startMs = Date.now() - steps * intervalMs
   const requests = Array.from({ length: connections }, () => [])
   for (let step = 0; step < steps; step += samplesOfSeries) {
@@ -31,30 +31,36 @@ function requestsOf(series, { seriesOfRequest, samplesOfSeries }): Uint8Array[][
   return requests
 }
 
+async function measure(compared, requests: Uint8Array[][], samples: number): Promise<Record<string, number>> {
+  const server = await startCompared(compared, {})
+  onTestFinished(() => server.stop())
+  const [before, startMs] = [cpuByThread(server.pid), performance.now()]
+  await Promise.all(requests.map(async (own) => { for (const body of own) await server.write(body) })) // prettier-ignore
+  const seconds = (performance.now() - startMs) / 1_000
+  const threads = [...cpuByThread(server.pid)].map(([name, used]) => [name, used - (before.get(name) ?? 0)])
+  const cpu = threads.reduce((sum, [, used]) => sum + used, 0)
+  const figures = { 'million/s': samples / seconds / 1e6, 'cores busy': cpu / seconds, 'CPU µs': (cpu / samples) * 1e6 }
+  if (compared.name === 'promhive') {
+    for (const [name, used] of threads) if (used > cpu / 50) figures[name] = (used / samples) * 1e6
+    const metrics = String((await server.send('/metrics')).body)
+    expect(Number(/head_samples_appended_total{type="float"} (.*)/.exec(metrics)[1])).toBe(samples)
+  }
+  await server.stop()
+  return figures
+}
+
+const median = (numbers: number[]): number => Number(numbers.toSorted((a, b) => a - b)[numbers.length >> 1]?.toFixed(2))
+
 it.skipIf(process.env['BENCH'] !== '1').each(shapes)(
   'throughput of remote write, $name (skipped unless BENCH=1)',
   { timeout: 1_200_000 },
   async (shape) => {
     const series = scrapedSeries(clusterTargets(10_000)).slice(0, 8_000)
-    const samples = series.length * steps
     const requests = requestsOf(series, shape)
-    const table = {}
-    for (const compared of comparedServers) {
-      const server = await startCompared(compared, {})
-      onTestFinished(() => server.stop())
-      const [before, startMs] = [cpuByThread(server.pid), performance.now()]
-      await Promise.all(requests.map(async (own) => { for (const body of own) await server.write(body) })) // prettier-ignore
-      const seconds = (performance.now() - startMs) / 1_000
-      const threads = [...cpuByThread(server.pid)].map(([name, used]) => [name, used - (before.get(name) ?? 0)])
-      const cpu = threads.reduce((sum, [, used]) => sum + used, 0)
-      table[compared.name] = { 'samples/s': Math.round(samples / seconds), 'cores busy': Number((cpu / seconds).toFixed(2)) }
-      if (compared.name === 'promhive') {
-        console.log(`µs a sample: ${threads.map(([name, used]) => `${name} ${((used / samples) * 1e6).toFixed(2)}`).join(', ')}`)
-        const metrics = String((await server.send('/metrics')).body)
-        expect(Number(/head_samples_appended_total{type="float"} (.*)/.exec(metrics)[1])).toBe(samples)
-      }
-      await server.stop()
-    }
-    console.table(table)
+    const runs = new Map(comparedServers.map(({ name }) => [name, []]))
+    for (let round = 0; round < rounds; round++)
+      for (const compared of comparedServers) runs.get(compared.name).push(await measure(compared, requests, series.length * shape.steps))
+    const mediansOf = (all) => Object.fromEntries(Object.keys(all[0]).map((key) => [key, median(all.map((one) => one[key] ?? 0))]))
+    console.table(Object.fromEntries(Array.from(runs, ([name, all]) => [name, mediansOf(all)])))
   },
 )
