@@ -85,9 +85,13 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
         const request = async () => (await fetch(`${system.nodes[0].url}/api/${path}`)).arrayBuffer()
         row[`${path}, ms`] = await busiest(request, path === 'v1/targets' ? 1 : 3)
       }
-      const { counts } = await system.nodes[0].api('targets/overview')
       console.log(`${count} nodes: ${JSON.stringify(row)}`)
-      expect(counts.up + counts.down + counts.unknown).toBe(targets + 1)
+      // The list of all targets may have held a node up for so long that others stood in, and their targets count twice until they let go
+      const counted = async (): Promise<number> => {
+        const { counts } = await system.nodes[0].api('targets/overview')
+        return counts.up + counts.down + counts.unknown
+      }
+      await expect.poll(counted, { interval: 2_000, timeout: 60_000 }).toBe(targets + 1)
       await system.stop()
     }
     console.table(table)
