@@ -6,10 +6,13 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 const localAddress = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`
 const inodeColumn = 9
 
-/** The name of the process that has a connection from this local port; null if there is none, or if it cannot be found. */
-export function callerOf(port: number, processes: Iterable<readonly [name: string, pid: number]>): string | null {
+/**
+ * The name of the process that has a connection between these ports; null if there is none, or if it cannot be found.
+ * Both ports are needed, because connections to other servers may come from the same port.
+ */
+export function callerOf(fromPort: number, toPort: number, processes: Iterable<readonly [name: string, pid: number]>): string | null {
   try {
-    const wanted = localAddress(port)
+    const wanted = `${localAddress(fromPort)} ${localAddress(toPort)}`
     const line = readFileSync('/proc/net/tcp', 'utf8')
       .split('\n')
       .find((one) => one.includes(`: ${wanted} `))
