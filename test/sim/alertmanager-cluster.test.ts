@@ -7,7 +7,7 @@ import { live } from '../support/alertmanager/lives.ts'
 const one = process.env['SIM_SEED']
 const seeds = one !== undefined ? [Number(one)] : Array.from({ length: process.env['LONG'] === '1' ? 5000 : 6 }, (_, i) => i)
 
-it('nobody misses an alert, and nobody is told twice without a fault', { timeout: 60_000 + seeds.length * 2000 }, async () => {
+it('sends every alert, and no duplicate notification without a fault', { timeout: 60_000 + seeds.length * 2000 }, async () => {
   const failed: string[] = []
   for (const seed of seeds) {
     const { fault, problems, trace } = await live(seed)

@@ -1,5 +1,5 @@
 // Three or five Alertmanagers in virtual time, with faults drawn from a seed. Whatever happens: who should hear of an alert hears of it;
-// nobody is told twice where nothing fails, and each side of a cut tells once;
+// no notification is sent twice where nothing fails, and each side of a partition notifies once;
 // silences and logs are the same everywhere when the cluster is whole again.
 //
 //   0 s ─ start ─ 15 s ─ alerts fire, are silenced, resolve ─ 150 s ─ quiet ─▶ 340 s: judged

@@ -47,7 +47,7 @@ export class MeasuredNodes {
     return this.#discovered.path
   }
 
-  /** Targets that came with a reload would all go to the first node that reloads, so they come later, and to all nodes at once. */
+  /** Adds targets by file discovery, to all nodes at once. After a reload, the first node would own them until the others have them. */
   discover(files: readonly string[]): void {
     for (const [i, text] of files.entries()) writeFileSync(join(this.discovered, `${i}.next`), text)
     for (const i of files.keys()) renameSync(join(this.discovered, `${i}.next`), join(this.discovered, `${i}.json`))
