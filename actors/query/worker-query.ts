@@ -35,7 +35,9 @@ import { parseExpr, printProblem } from '../../src/promql/parse/parse.ts'
 import { queryValueSteps } from '../../src/promql/result-json.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
 import { remotePart } from '../remote-read/series-part.ts'
-import { mergedSource, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
+import type { SeriesSource } from '../../src/model/samples.ts'
+import type { SeriesPart } from '../../src/tsdb/query/merged-source.ts'
+import { storedSeries } from '../storage-shard/worker/stored-series.ts'
 import type {
   CostResponse,
   FinalResponse,
@@ -84,20 +86,12 @@ type Coordinated = {
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
-export function queryRequests({ head, blocks, hinted, pages, queryMemory, queried }: WorkerState): Handlers<QueryOperation> {
+export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
+  const { head, blocks, pages, queryMemory, queried } = state
   /** Queries that wait for their next request. */
   const coordinated = new Map<number, Coordinated>()
-  const sourceOf = (
-    view: ReadView,
-    { shards }: RequestContext,
-    more: readonly SeriesPart[] = [],
-    fromMs?: number,
-  ): ReturnType<typeof mergedSource> =>
-    mergedSource(head, () => [...more, ...blocks.parts(shards), ...hinted.parts(shards)], {
-      view,
-      shards,
-      ...(fromMs !== undefined && { fromMs }),
-    })
+  const sourceOf = (view: ReadView, { shards }: RequestContext, more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
+    storedSeries(state, { view, shards, fromMs }, more)
   return {
     query(request, context) {
       const view = head.views.open()

@@ -5,20 +5,20 @@ import { compareLabels } from '../../../src/model/labels.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import type { Steps } from '../../../src/promql/steps.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
-import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { storedSeries } from './stored-series.ts'
 import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
 import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
 import { copiedBytes } from '../../../src/base/query-memory/estimate.ts'
 
 export function* chunksOf(
-  { head, blocks, hinted }: WorkerState,
+  state: WorkerState,
   { matchers, startMs, endMs, bytesMax }: ChunksRequest,
   context: RequestContext,
 ): Steps<WorkerResponse<readonly SeriesChunks[]>> {
   const { shards } = context
-  const view = head.views.open()
+  const view = state.head.views.open()
   try {
-    const source = mergedSource(head, () => [...blocks.parts(shards), ...hinted.parts(shards)], { view, shards })
+    const source = storedSeries(state, { view, shards })
     const set = source.select({ matchers, startMs, endMs })
     const out: SeriesChunks[] = []
     const columns = new SampleColumns()

@@ -6,19 +6,15 @@ import type { Histogram } from '../../../src/model/histogram.ts'
 import { labelsKey, type Labels } from '../../../src/model/labels.ts'
 import { SampleColumns, type SeriesSource } from '../../../src/model/samples.ts'
 import { isStale, isStaleAt } from '../../../src/model/staleness.ts'
-import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { storedSeries } from './stored-series.ts'
 import type { LatestResponse, SelectRequest } from '../shared/operations.ts'
 import type { RequestContext, WorkerResponse, WorkerState } from './state.ts'
 
-export function* latestOf(
-  { head, blocks, hinted }: WorkerState,
-  request: SelectRequest,
-  context: RequestContext,
-): Steps<WorkerResponse<LatestResponse>> {
+export function* latestOf(state: WorkerState, request: SelectRequest, context: RequestContext): Steps<WorkerResponse<LatestResponse>> {
   const { shards, memory } = context
-  const view = head.views.open()
+  const view = state.head.views.open()
   try {
-    const source = mergedSource(head, () => [...blocks.parts(shards), ...hinted.parts(shards)], { view, shards })
+    const source = storedSeries(state, { view, shards })
     return { body: yield* latest(source, request, memory, () => context.pause(() => view.freeze())) }
   } finally {
     view.close()

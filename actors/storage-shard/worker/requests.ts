@@ -18,7 +18,7 @@ import { endedSeries, openChunks, staleSeries } from '../../../src/tsdb/head/ser
 import { writeLabelSets } from '../shared/label-sets-json.ts'
 import { chunksOf } from './chunks.ts'
 import { latestOf } from './latest.ts'
-import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { storedSeries } from './stored-series.ts'
 import { WrittenResponse } from './written-response.ts'
 import type { WorkerStatus, MaintainResponse } from '../shared/worker-protocol.ts'
 import { announcedSeries } from './announced-series.ts'
@@ -55,8 +55,7 @@ const labelValueBytes = 150
 
 function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const { head, blocks, hinted, pages, queried } = state
-  const source = ({ shards }: RequestContext): SeriesSource =>
-    mergedSource(head, () => [...blocks.parts(shards), ...hinted.parts(shards)], { shards })
+  const source = ({ shards }: RequestContext): SeriesSource => storedSeries(state, { shards })
   const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
   const names = (request: SelectRequest): string[] => {
     const found = labelNames(head, compiled(request), request.startMs, request.endMs)
