@@ -8,6 +8,7 @@ import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
 import { openEmbeddedLog } from '../../../../cluster/embedded/log.ts'
 import { HiveLog } from '../../../../actors/hive/hive-log.ts'
 import { Spool } from '../../../../actors/hive/spool.ts'
+import { recentMs } from '../../../../actors/membership/timers.ts'
 
 it('shows what no replica has applied', async () => {
   const clock = simulatedClock(1.7e12)
@@ -104,4 +105,26 @@ it.each(['AW', 'AAWW', 'S', 'SW', 'ASAW', 'SASAS'])('gives a new log all recent 
   await clock.advance(15_000)
   expect(applied).toEqual(Array.from(history, (_, i) => i + 1))
   expect(log.first(0)).toBe(log.end(0) + 1)
+})
+
+it.each([
+  [recentMs - 1, [1]],
+  [recentMs + 1, []],
+])('a spooled record was applied %i ms before its log is lost: sent again are %j', async (afterMs, expected) => {
+  const clock = simulatedClock(1.7e12)
+  const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
+  const sent = []
+  const send = async (_shard, _bytes, { sequence }) => ({ kind: 'ok', offset: sent.push(sequence) })
+  const spool = new Spool({ log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: async () => {}, clock, logger: silentLogger, send })
+  await spool.keep(0, new Uint8Array(100), { publisher: 1, sequence: 1 })
+  await clock.advance(1)
+  spool.applied(0, 1)
+  await clock.advance(afterMs)
+  expect(sent.splice(0)).toEqual([1])
+  spool.unapply(0)
+  spool.again(0)
+  await clock.advance(2 * recentMs)
+  expect(sent).toEqual(expected)
+  // A record that was sent again stays until the new log's replicas have applied it
+  expect(spool.isTrimmed(0)).toBe(expected.length === 0)
 })
