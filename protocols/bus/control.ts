@@ -12,7 +12,7 @@ import type {
   RelabelStep,
   RuleGroupStatus,
   TargetCount,
-  TargetFilter,
+  TargetCounting,
   TargetMetadata,
   TargetSelection,
 } from './status.ts'
@@ -59,7 +59,7 @@ export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): string {
 export const channels = {
   /** Nodes of release 0.1 ignore the selection. */
   activeTargets: channel<TargetSelection | null, readonly ActiveTarget[]>('scrape.active'),
-  targetCounts: channel<TargetFilter, readonly TargetCount[]>('scrape.counts'),
+  targetCounts: channel<TargetCounting, readonly TargetCount[]>('scrape.counts'),
   /** Those of one pool; '' = all. */
   droppedTargets: channel<string, readonly DroppedTarget[]>('scrape.dropped'),
   /** Dropped targets by scrape pool, including those that are not kept for display. */

@@ -39,6 +39,8 @@ export type TargetSelection = TargetFilter &
     /** Only these pools, each with at most this number of targets. */
     limits?: readonly (readonly [pool: string, limit: number])[]
   }>
+/** `movingHashes`: hashes of the targets that some node knows to be moving. */
+export type TargetCounting = TargetFilter & Readonly<{ movingHashes?: readonly number[] }>
 /** `reason`: the error without addresses; '' unless the targets are down. `moving` identifies a single target that is moving. */
 export type TargetCount = Readonly<{
   scrapePool: string

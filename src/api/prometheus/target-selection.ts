@@ -1,6 +1,14 @@
 // Reduces a list of targets to what a request needs. In a hive, each node does this with its own targets, so the node that answers the
 // request does not get those of the whole hive.
-import type { ActiveTarget, TargetCount, TargetFilter, TargetMetadata, TargetSelection } from '../../../protocols/bus/status.ts'
+import type {
+  ActiveTarget,
+  TargetCount,
+  TargetCounting,
+  TargetFilter,
+  TargetMetadata,
+  TargetSelection,
+} from '../../../protocols/bus/status.ts'
+import { hashBytes } from '../../model/label-bytes.ts'
 import { labelsKey, onlyLabels, type Labels } from '../../model/labels.ts'
 import { Scope } from '../../model/scope.ts'
 
@@ -22,17 +30,40 @@ export function selectTargets(targets: readonly ActiveTarget[], { health = [], l
 }
 
 /** Targets that are moving between nodes are not added up, because another node may count them too. */
-export function countTargets(targets: readonly ActiveTarget[], filter: TargetFilter): TargetCount[] {
+export function countTargets(targets: readonly ActiveTarget[], { movingHashes = [], ...filter }: TargetCounting): TargetCount[] {
+  const hashes = new Set(movingHashes)
   const counts = new Map<string, TargetCount>()
   const moving: TargetCount[] = []
   for (const target of targets.filter(targetTest(filter))) {
     const { scrapePool, health, lastError, lastScrapeMs } = target
     const kind = { scrapePool, health, reason: health === 'down' ? reasonOf(lastError) : '' }
     const key = `${scrapePool}\xff${health}\xff${kind.reason}`
-    if (target.isMoving === true) moving.push({ ...kind, count: 1, moving: { key: targetKey(target), lastScrapeMs } })
+    const isMoving = target.isMoving === true || (hashes.size > 0 && hashes.has(shortHash(targetKey(target))))
+    if (isMoving) moving.push({ ...kind, count: 1, moving: { key: targetKey(target), lastScrapeMs } })
     else counts.set(key, { ...kind, count: (counts.get(key)?.count ?? 0) + 1 })
   }
   return [...counts.values(), ...moving]
+}
+
+/**
+ * Counts each target of a hive once. Only one of the two nodes that scrape a target may know that it is moving, such as the stand-in for a
+ * node that is merely slow. So if any target is moving, all nodes are asked again, and told which targets not to add up.
+ */
+export async function countTargetsOnce(
+  request: (counting: TargetCounting) => Promise<readonly TargetCount[]>,
+  filter: TargetFilter,
+): Promise<readonly TargetCount[]> {
+  const counts = await request(filter)
+  const hashes = new Set(counts.flatMap(({ moving }) => (moving === undefined ? [] : [shortHash(moving.key)])))
+  return hashes.size === 0 ? counts : request({ ...filter, movingHashes: [...hashes] })
+}
+
+const encoder = new TextEncoder()
+
+/** With 16 bits, any set of hashes fits into one message. A collision only makes the response longer. */
+function shortHash(key: string): number {
+  const bytes = encoder.encode(key)
+  return hashBytes(bytes, 0, bytes.length) & 0xffff
 }
 
 /** Each entry once for each job, with only the label `job` as its target. */

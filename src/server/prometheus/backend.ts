@@ -29,7 +29,7 @@ import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.t
 import { apiBuildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { featureList } from './feature-list.ts'
-import { countTargets, selectTargets } from '../../api/prometheus/target-selection.ts'
+import { countTargets, countTargetsOnce, selectTargets } from '../../api/prometheus/target-selection.ts'
 import { labelledQueries, labelledSeries } from './labelled-backend.ts'
 import { queryLanguage } from './language.ts'
 import { userAssets, webApplication } from '../assets.ts'
@@ -249,7 +249,9 @@ function targetsBackend({ request, loaded, clock, allCountTargets }: BackendDepe
     // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
     active: async (selection = {}) => selectTargets(await request(channels.activeTargets, selection), selection),
     counts: async (filter) =>
-      allCountTargets() ? request(channels.targetCounts, filter) : countTargets(await request(channels.activeTargets, null), filter),
+      allCountTargets()
+        ? countTargetsOnce((counting) => request(channels.targetCounts, counting), filter)
+        : countTargets(await request(channels.activeTargets, null), filter),
     dropped: (pool = '') => request(channels.droppedTargets, pool),
     droppedCounts: () => request(channels.droppedCounts, null),
     scrapePools: () => request(channels.scrapePools, null),

@@ -4,6 +4,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { channels } from '../../../protocols/bus/control.ts'
+import { countTargets, countTargetsOnce } from '../../../src/api/prometheus/target-selection.ts'
 import { requestEveryone } from '../../../src/server/hive/request-everyone.ts'
 
 it('status pages show the targets and groups of all nodes, each once, and go on without an unresponsive one', async () => {
@@ -53,4 +54,31 @@ it('status pages show the targets and groups of all nodes, each once, and go on 
   three.close()
   expect(await asked(channels.ruleGroups)).toHaveLength(4)
   expect(warnings).toEqual(['n3'])
+})
+
+it.each([0, 1, 3000])('counts each target once while a node stands in for %i targets of one that does not know it', async (moving) => {
+  const clock = simulatedClock(1e12)
+  const nats = simulatedNats(clock, seededRng(1))
+  const nodes = [1, 2].map((number) => ({ number, name: `n${number}`, state: 'member' }))
+  const targets = (job, length, more) =>
+    Array.from({ length }, (_, i) => ({ scrapePool: 'p', scrapeUrl: `http://${job}/${i}`, labels: [], lastError: '', ...more }))
+  const scraped = [
+    targets('slow', 3000, { health: 'unknown', lastScrapeMs: 1 }),
+    [...targets('own', 500, { health: 'up' }), ...targets('slow', moving, { health: 'up', lastScrapeMs: 2, isMoving: true })],
+  ]
+  const [one] = nodes.map(({ number, name }) =>
+    requestEveryone({
+      bus: nats.connect(name).bus,
+      membership: { number, table: { nodes }, isAlive: () => true },
+      request: async (_, counting) => countTargets(scraped[number - 1], counting),
+      logger: silentLogger,
+    }),
+  )
+  const request = vi.fn((counting) => one.request(channels.targetCounts, counting))
+  const counting = countTargetsOnce(request, {})
+  await clock.advance(1_000)
+  const sums = { up: 0, unknown: 0 }
+  for (const { health, count } of await counting) sums[health] += count
+  expect(sums).toEqual({ up: 500 + moving, unknown: 3000 - moving })
+  expect(request).toHaveBeenCalledTimes(moving === 0 ? 1 : 2)
 })
