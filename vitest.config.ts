@@ -5,10 +5,6 @@ import { longTests } from './test/support/long-tests.ts'
 
 const long = Object.keys(longTests)
 
-const root = import.meta.dirname.replaceAll('\\', '/')
-/** The program's sources, except for the web application, whose JSX Node cannot load. */
-const sources = new RegExp(`${root.replace(/[^\w/]/g, '\\$&')}/(actors|cluster|protocols|src(?!/ui/))/`)
-
 /** Files that take long, the longest first. A clean clone has no durations of an earlier run to go by. */
 const longest = ['twin/twin', 'e2e/web-application', 'sim/hive-scripts', 'twin/pair', 'sim/hive', 'compatibility/interface']
 
@@ -26,15 +22,15 @@ class LongestFirst extends BaseSequencer {
 
 export default defineConfig({
   test: {
-    setupFiles: ['./test/support/seed.ts'],
+    setupFiles: ['./test/support/setup.ts'],
     // FUZZ: seconds for which each test of test/fuzz draws inputs
     testTimeout: 60_000 + 3_000 * Number(process.env['FUZZ'] ?? 0),
     hookTimeout: 60_000,
     pool: 'forks',
-    // Node loads the sources itself, as in production. Vite would turn each use of an import into the call of a getter
-    server: { deps: { external: [sources] } },
+    // Node loads all files itself, as in production, so tests cannot import JSX. Vite would make each use of an import a call of a getter
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     // Without the cache, each process and each storage thread would strip the types of hundreds of files again
-    env: { NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/node') },
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/node') },
     // Simulations of crashes make much garbage: a tenth less CPU time
     execArgv: ['--min-semi-space-size=16', '--max-semi-space-size=64'],
     // Twice the cores of a small machine, because many tests wait for other programs

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ActiveTarget } from '../../protocols/bus/status.ts'
 import { targetsOverview } from '../../src/api/prometheus/target-overview.ts'
 import { countTargets, selectTargets } from '../../src/api/prometheus/target-selection.ts'
-import { buildUi } from '../../src/cli/build/ui.ts'
+import { buildUiIfStale } from '../support/build.ts'
 import { dashboardOf } from '../../src/dashboards/dashboard.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { root } from '../support/server.ts'
@@ -18,14 +18,11 @@ import { root } from '../support/server.ts'
 const isBench = process.env['BENCH'] === '1'
 const missing = missingPrograms('chromium')
 const end = Math.floor(Date.now() / 1000)
-const built = temporaryDirectory()
-beforeAll(() => buildUi(join(root, 'src'), built.path))
-afterAll(() => built.remove())
+const built = join(root, 'dist/ui')
+beforeAll(buildUiIfStale)
 
 it('loads any page with less than 60 KB, and the editor with less than 170 KB', () => {
-  const assets = new Map(
-    readdirSync(join(built.path, 'assets')).map((name) => [name, readFileSync(join(built.path, 'assets', name))] as const),
-  )
+  const assets = new Map(readdirSync(join(built, 'assets')).map((name) => [name, readFileSync(join(built, 'assets', name))] as const))
   /** With everything that it cannot run without. */
   const closure = (name: string, found = new Set<string>()): Set<string> => {
     if (found.has(name)) return found
@@ -148,7 +145,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
       // the editor comes after what is measured
       if (pathname.startsWith('/api/') || pathname.startsWith('/assets/editor')) return response.writeHead(404).end()
       const name = pathname.startsWith('/assets/') ? pathname : '/index.html'
-      response.setHeader('Content-Type', types[name.split('.').at(-1)!] ?? '').end(readFileSync(built.path + name))
+      response.setHeader('Content-Type', types[name.split('.').at(-1)!] ?? '').end(readFileSync(built + name))
     })
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
     url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`

@@ -135,6 +135,9 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
     const all = await kept(server)
     expect(model.differences(all)).toEqual([])
     await server.process.stop('SIGKILL')
+    // An unfinished block has a preallocated file of 512 MiB, which each round would copy
+    for (const name of readdirSync(home.dataDirectory))
+      if (name.includes('.tmp')) rmSync(join(home.dataDirectory, name), { recursive: true })
     read(home.dataDirectory)
   })
 

@@ -13,7 +13,10 @@ const lightFlags = ['--disable-gpu', '--disable-gpu-rasterization', '--disable-s
 /** @param flags further flags of Chromium. */
 export async function startBrowser(...flags: readonly string[]) {
   await buildUiIfStale()
-  const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim()
+  // The headless shell has the same engine, and takes less CPU time because it has no user interface
+  const executablePath = execFileSync('sh', ['-c', 'command -v chromium-headless-shell || command -v chromium'], {
+    encoding: 'utf8',
+  }).trim()
   return chromium.launch({ executablePath, args: ['--no-sandbox', ...lightFlags, ...flags] })
 }
 

@@ -5,6 +5,9 @@ export const isLong = process.env['LONG'] === '1'
 /** The variants of a slow test that are run: all of them in a long run, and otherwise the first `count`. */
 export const variants = <T>(all: readonly T[], count = 1): readonly T[] => (isLong ? all : all.slice(0, count))
 
+/** How often a test with random cases repeats: `all` times in a long run, and otherwise a third of that. */
+export const repetitions = (all: number): number => (isLong ? all : Math.ceil(all / 3))
+
 /** Whole files, each with the reason. */
 export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',

@@ -6,6 +6,7 @@ import { fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
 import { ticksWithUnit, valueText } from '../values.ts'
 import type { Columns } from '../columns.ts'
 import { colorOf } from '../line-colors.ts'
+import { emphasize, lineWidth } from './line-width.ts'
 import { colorNamed, onThemeChange } from '../theme.ts'
 
 export { colorOf }
@@ -163,8 +164,6 @@ export function Plot({
   )
 }
 
-const lineWidth = 1.5
-
 /** @param unit is called for each drawing, because the unit may become known later. */
 function axesOf(unit: () => string): uPlot.Axis[] {
   const [ink, rule] = [colorNamed('quiet'), colorNamed('rule')]
@@ -193,11 +192,6 @@ function seriesOf(data: Columns, lineStyles: PlotProps['lineStyles'], isStacked:
       points: { show: (self: uPlot, series: number) => isLonely(self.data[series]!) },
     })),
   ]
-}
-
-/** Makes the line under the pointer thicker than the others. */
-export function emphasize(series: readonly { width?: number }[], line: number | null): void {
-  for (const [i, one] of series.entries()) one.width = i === line ? 2 * lineWidth : lineWidth
 }
 
 const pointAt = (plot: uPlot, index: number): void =>

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { hour } from '../../support/buckets/history.ts'
 import { differences, histogramOf, outside, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
+import { repetitions } from '../../support/long-tests.ts'
 
 const minute = 60_000
 const endMs = 12 * hour
@@ -73,7 +74,7 @@ describe.each([
 })
 
 it('real resets stay, and a counter that both replicas see keeps its exact growth', async () => {
-  for (let seed = 0; seed < 8; seed++) {
+  for (let seed = 0; seed < repetitions(8); seed++) {
     const rng = seededRng(seed)
     // The target changes only between the scrapes of a minute, so both replicas see the same values
     let value = 0

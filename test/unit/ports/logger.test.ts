@@ -2,13 +2,16 @@ import { expect, it } from 'vitest'
 import type { Logger } from '../../../src/base/logger.ts'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../../src/ports/node/logger.ts'
 
+/** Vitest imports this file with a query, for whose equals sign logfmt needs quotes. */
+const source = /(?<=source=)"logger\.test\.ts\?vitest=\d+:\d+"|logger\.test\.ts(\?vitest=\d+)?:\d+/g
+
 /** One line, without its time. */
 function line(format: LogFormat, level: LogLevel, write: (logger: Logger) => void): Promise<string> {
   let text = ''
   write(nodeLogger({ format, level, destination: { write: (lines) => (text += lines) } }))
   return new Promise((resolve) =>
     setImmediate(() =>
-      resolve(text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?(Z|[+-]\d\d:\d\d)/g, 'T').replace(/logger\.test\.ts:\d+/g, 'SOURCE')),
+      resolve(text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?(Z|[+-]\d\d:\d\d)/g, 'T').replace(source, 'SOURCE')),
     ),
   )
 }

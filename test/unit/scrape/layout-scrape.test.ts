@@ -12,6 +12,7 @@ import type { ScrapeCounts, SeriesCache } from '../../../src/scrape/series-cache
 import { plainReading } from '../../../protocols/exposition/entries.ts'
 import { defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
+import { repetitions } from '../../support/long-tests.ts'
 
 const relabeling = compileRelabel([relabelRule({ sourceLabels: ['__name__'], regex: 'dropped_.*', action: 'drop' })])
 const rules = { honorTimestamps: true, trackTimestampsStaleness: false, sampleLimit: 0, exemplars: true }
@@ -282,7 +283,7 @@ it('property: any sequence of bodies', () => {
         false,
       )
     }),
-    { numRuns: 400 },
+    { numRuns: repetitions(400) },
   )
 })
 
@@ -308,7 +309,7 @@ it('property: one body that changes a little each time', () => {
       }
       compare(all, false)
     }),
-    { numRuns: 300 },
+    { numRuns: repetitions(300) },
   )
 })
 
@@ -338,6 +339,6 @@ it('property: OpenMetrics with exemplars', () => {
         )
       },
     ),
-    { numRuns: 300 },
+    { numRuns: repetitions(300) },
   )
 })

@@ -15,8 +15,9 @@ import { restoreSnapshot } from '../../../src/tsdb/head/snapshot.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
 import { snapshotBytes } from '../../support/tsdb/snapshot-bytes.ts'
 import { appendFloat, halves } from '../../support/tsdb/floats.ts'
+import { repetitions } from '../../support/long-tests.ts'
 
-it.each(Array.from({ length: 20 }, (_, seed) => seed))('seed %i', (seed) => {
+it.each(Array.from({ length: repetitions(20) }, (_, seed) => seed))('seed %i', (seed) => {
   const rng = seededRng(seed)
   const disk = simulatedDisk(rng)
   const newHead = () => new Head(new ChunkStore(disk, () => '/chunks', 8 << 20), { samplesPerChunk: 6, chunkRangeMs: 60_000 })

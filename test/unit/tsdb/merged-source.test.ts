@@ -15,10 +15,11 @@ import { headPart, mergedSource, type SeriesPart } from '../../../src/tsdb/query
 import { readAll, writeBlock, type Row, type Sample } from '../../support/tsdb/blocks.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 import { appendFloat, halves } from '../../support/tsdb/floats.ts'
+import { repetitions } from '../../support/long-tests.ts'
 
 const windowMs = 1000
 
-it.each(Array.from({ length: 30 }, (_, seed) => seed))('seed %i', (seed) => {
+it.each(Array.from({ length: repetitions(30) }, (_, seed) => seed))('seed %i', (seed) => {
   const rng = seededRng(seed)
   const disk = new MemoryDisk()
   const cache = new PageCache(1 << 20)

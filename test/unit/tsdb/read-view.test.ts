@@ -15,6 +15,7 @@ import { mergedSource, type SeriesPart } from '../../../src/tsdb/query/merged-so
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 import { truncate } from '../../support/tsdb/truncate.ts'
 import { appendFloat, halves } from '../../support/tsdb/floats.ts'
+import { repetitions } from '../../support/long-tests.ts'
 
 type Samples = [time: number, value: number][]
 
@@ -43,7 +44,7 @@ const read = (set: SeriesSet, i: number): [string, Samples] => {
   return [key, Array.from({ length: columns.length }, (_, k) => [columns.times[k]!, columns.values[k]!])]
 }
 
-it.each(Array.from({ length: 40 }, (_, seed) => seed))('seed %i', (seed) => {
+it.each(Array.from({ length: repetitions(40) }, (_, seed) => seed))('seed %i', (seed) => {
   const rng = seededRng(seed)
   const head = new Head(
     new ChunkStore(

@@ -20,6 +20,7 @@ import { filteredPart, hashFilterOf } from '../../../actors/storage-shard/worker
 import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
 import { appendFloat, halves } from '../../support/tsdb/floats.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+import { repetitions } from '../../support/long-tests.ts'
 
 const blockMs = 400
 const kinds = ['steady', 'counter', 'wild', 'histogram', 'mixed', 'starts']
@@ -96,7 +97,7 @@ const queries = [
   'rate(m{kind="counter"}[RANGE] smoothed)',
 ]
 
-it.each(Array.from({ length: 12 }, (_, seed) => seed))('seed %i: queries give what they give with all samples', (seed) => {
+it.each(Array.from({ length: repetitions(12) }, (_, seed) => seed))('seed %i: queries give what they give with all samples', (seed) => {
   const rng = seededRng(seed)
   const source = sourceOf(rng)
   const features = promqlFeatures(['promql-experimental-functions', ...(seed % 2 === 0 ? ['use-start-timestamps'] : [])])

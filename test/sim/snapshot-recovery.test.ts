@@ -1,13 +1,13 @@
 // Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.test.ts does the same with the real older programs.
 import { expect, it } from 'vitest'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { OwnHead } from '../../../src/cli/tool/tsdb/head.ts'
-import { compareText, labelsFromObject, printLabels } from '../../../src/model/labels.ts'
-import { compileMatchers } from '../../../src/model/matching.ts'
-import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { variants } from '../../support/long-tests.ts'
-import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { OwnHead } from '../../src/cli/tool/tsdb/head.ts'
+import { compareText, labelsFromObject, printLabels } from '../../src/model/labels.ts'
+import { compileMatchers } from '../../src/model/matching.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { variants } from '../support/long-tests.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 7_083_334 * 240_000
 const seriesCount = 12

@@ -1,11 +1,11 @@
 // The write-ahead log on a disk that stops at any operation and forgets what was not synced.
 import { describe, expect, it } from 'vitest'
-import { openEmbeddedLog, type EmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { LogReadFailure } from '../../../cluster/ports.ts'
-import { readFailureOf } from '../../../cluster/read-failure.ts'
-import { seededRng, type Rng } from '../../../src/base/rng.ts'
-import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { isLong, variants } from '../../support/long-tests.ts'
+import { openEmbeddedLog, type EmbeddedLog } from '../../cluster/embedded/log.ts'
+import type { LogReadFailure } from '../../cluster/ports.ts'
+import { readFailureOf } from '../../cluster/read-failure.ts'
+import { seededRng, type Rng } from '../../src/base/rng.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { isLong, variants } from '../support/long-tests.ts'
 
 const segmentBytes = 24 << 10
 const open = (disk: SimulatedDisk): Promise<EmbeddedLog> =>

@@ -1,0 +1,7 @@
+// The width of the lines of a graph, in CSS pixels.
+export const lineWidth = 1.5
+
+/** Makes the line under the pointer thicker than the others. */
+export function emphasize(series: readonly { width?: number }[], line: number | null): void {
+  for (const [i, one] of series.entries()) one.width = i === line ? 2 * lineWidth : lineWidth
+}
