@@ -285,10 +285,10 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
   if (process.env['SHOW'] === '1' || long) console.table(sizes.map((size, i) => ({ ...size, ...memories[i] })))
   if (long) {
     // the second half of the day: its last third takes no more than its first
-    const most = (of: keyof (typeof memories)[number], from: number, to: number): number =>
-      Math.max(...memories.slice(from, to).map((one) => one[of]))
-    for (const of of ['usedBytes', 'rssBytes'] as const)
-      expect(most(of, 20, 24), of).toBeLessThan(most(of, 12, 16) * 1.1 + (of === 'rssBytes' ? 64 << 20 : 8 << 20))
+    const most = (kind: keyof (typeof memories)[number], from: number, to: number): number =>
+      Math.max(...memories.slice(from, to).map((one) => one[kind]))
+    for (const kind of ['usedBytes', 'rssBytes'] as const)
+      expect(most(kind, 20, 24), kind).toBeLessThan(most(kind, 12, 16) * 1.1 + (kind === 'rssBytes' ? 64 << 20 : 8 << 20))
   }
   await world.run(storage.close())
 })
