@@ -32,8 +32,11 @@ export type Past = {
  * the name after `atan2`.
  */
 const changedIn3 = /:\w*\]|\b(rate|increase|first_over_time|mad_over_time|predict_linear)\(|fill|atan2/
-/** Up to 3.14, the two fill values are swapped with `group_right`. */
-const wrongIn3 = /group_right \([^)]*\) fill_/
+/**
+ * Up to 3.14, the two fill values are swapped with `group_right`. Inside `histogram_count` and its like, histograms are compared without
+ * their buckets (test/promql/histogram-stats.test).
+ */
+const wrongIn3 = /group_right \([^)]*\) fill_|^histogram_(count|sum|avg)\(.*(resets\(|changes\(|[=!]=)/
 /** The quantile of negative counts depends on the empty buckets that a histogram gets from others in its chunk. */
 const undefinedIn3 = /^histogram_quantile\([^,]*,.*(-|delta)/
 const histogramsIn2 = ['latency', 'sum(latency)', 'sum by (job) (sizes)', 'histogram_count(sum by (zone) (pod_latency))']
