@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { longTests } from './test/support/long-tests.ts'
+import { faultTests, longTests } from './test/support/long-tests.ts'
 
 const long = Object.keys(longTests)
 
@@ -41,7 +41,8 @@ export default defineConfig({
       // Each of these has a process of its own, because some measure its memory
       { extends: true, test: { name: 'long', include: long } },
       // One process runs many files, so it loads and optimizes the sources once. A file must leave nothing behind
-      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: long, isolate: false } },
+      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: [...long, ...faultTests], isolate: false } },
+      { extends: true, test: { name: 'faults', include: faultTests, isolate: false } },
     ],
   },
 })

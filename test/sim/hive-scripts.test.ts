@@ -1,5 +1,5 @@
 // Situations that once broke a promise, as scripts (docs/reliability.md#scripts). RUNS=… runs each with that many seeds; LONG=1 with ten.
-// Without either, only every fifth script of a file is run.
+// Without either, only every fourth script of a file is run.
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { liveHive } from '../../src/server/simulation/hive-life.ts'
@@ -15,7 +15,7 @@ const brokenBy = async (plan, mistake?) => (await liveHive(plan, mistake)).broke
 
 describe.each(readdirSync(folder))('%s', (file) => {
   for (const [i, { title, plan }] of parseScripts(readFileSync(new URL(file, folder), 'utf8')).entries())
-    it.runIf(runsAll || i % 5 === 0)(title, { timeout: 60_000 * runs }, async () => {
+    it.runIf(runsAll || i % 4 === 0)(title, { timeout: 60_000 * runs }, async () => {
       for (let seed = 1; seed <= runs; seed++) expect(await brokenBy({ ...plan, seed }), `seed ${seed}`).toEqual([])
     })
 })

@@ -1,4 +1,4 @@
-// What `npm run test:long` runs and `npm test` does not.
+// What `npm test` leaves to `npm run test:long` and `npm run test:faults`.
 
 export const isLong = process.env['LONG'] === '1'
 
@@ -18,3 +18,13 @@ export const longTests = {
   'test/e2e/{chart-pods,hive-script}.test.ts': 'chart.test.ts and chaos.test.ts start hives too',
   'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }
+
+/** Tests of rare faults, damaged files and hostile input. Few changes affect them, so they have their own script, which CI runs too. */
+export const faultTests = [
+  'test/sim/hive{,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
+  'test/sim/{alertmanager-cluster,clock-*,ha-pair,series-limits,snapshot-recovery,storage-full,worker-snapshot}.test.ts',
+  'test/{sim,peers}/*-{crash,crash-late,damage,faults}.test.ts',
+  'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',
+  'test/bench/neighbours.test.ts',
+  'test/fuzz/*.test.ts',
+]

@@ -1,5 +1,5 @@
 import type { Reporter, TestModule } from 'vitest/node'
-import { longTests } from './long-tests.ts'
+import { faultTests, longTests } from './long-tests.ts'
 
 /** Closes a run with what was skipped and why it was (the test's own words), and one plain line: `N passed, N failed, N skipped`. */
 export default class SummaryReporter implements Reporter {
@@ -21,7 +21,8 @@ export default class SummaryReporter implements Reporter {
       if (module.errors().length > 0) failed++
     }
     for (const line of skipped) console.log(line)
-    if (process.argv.includes('--project=!long')) {
+    if (process.argv.includes('--project=quick')) {
+      for (const files of faultTests) console.log(`not run  ${files} (npm run test:faults)`)
       for (const [files, reason] of Object.entries(longTests)) console.log(`not run  ${files} (npm run test:long): ${reason}`)
       console.log('not run  further seeds and variants of slow tests (npm run test:long)')
     }
