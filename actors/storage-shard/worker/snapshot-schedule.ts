@@ -9,6 +9,8 @@ import type { Clock, Timer } from '../../../src/ports/clock.ts'
 const pollEveryMs = 500
 /** Pause between two snapshots, in which waiting records and requests are served. */
 const restMs = 20
+/** Under heavy load, snapshots follow each other faster than this. */
+const shortLivedMs = 5_000
 /** Costs on a typical machine, in µs. They are not measured at run time, so that the estimates depend on the records alone. */
 const replayUs = { record: 20, sample: 0.15, series: 2.5 }
 const snapshotUs = { fixed: 2_000, series: 0.5 }
@@ -23,6 +25,8 @@ type Tail = {
   snapshotUs: number
   appliedMs: number
   createdMs: number
+  /** When the newest snapshot was begun. */
+  begunMs: number
   /** Whether the last snapshot failed. A retry would write as much again, so the shard waits for its next periodic snapshot. */
   failed: boolean
 }
@@ -51,7 +55,7 @@ export class SnapshotSchedule {
   /** @param series number of series that were read from the shard's snapshot. */
   opened(shard: number, series: number): void {
     const nothing = { us: 0, createdUs: 0, coveredUs: 0, coveredCreatedUs: 0, appliedMs: 0, createdMs: 0, failed: false }
-    this.#tails.set(shard, { ...nothing, snapshotUs: costOf(series) })
+    this.#tails.set(shard, { ...nothing, begunMs: -Infinity, snapshotUs: costOf(series) })
   }
 
   closed(shard: number): void {
@@ -70,9 +74,16 @@ export class SnapshotSchedule {
     if (this.#poll === null) this.#pollAfter(pollEveryMs)
   }
 
+  /** Whether a snapshot that begins now will probably be replaced within seconds. One that follows the end of a burst stays for minutes. */
+  isShortLived(shard: number): boolean {
+    const tail = this.#tails.get(shard)!
+    return this.#isBusy(tail) && this.#clock.monotonicMs() - tail.begunMs < shortLivedMs
+  }
+
   /** Called when a snapshot of the current state starts. */
   began(shard: number): void {
     const tail = this.#tails.get(shard)!
+    tail.begunMs = this.#clock.monotonicMs()
     tail.coveredUs = tail.us
     tail.coveredCreatedUs = tail.createdUs
   }
@@ -124,8 +135,13 @@ export class SnapshotSchedule {
     if (waiting) this.#pollAfter(pollEveryMs)
   }
 
-  #isDue({ us, createdUs, snapshotUs: least, appliedMs, createdMs }: Tail, now: number): boolean {
-    if (us >= Math.max(this.#tailUs * 8, least * 4)) return true
+  #isBusy({ us, snapshotUs: least }: Tail): boolean {
+    return us >= Math.max(this.#tailUs * 8, least * 4)
+  }
+
+  #isDue(tail: Tail, now: number): boolean {
+    if (this.#isBusy(tail)) return true
+    const { us, createdUs, snapshotUs: least, appliedMs, createdMs } = tail
     const worth = Math.max(this.#tailUs, least / 2)
     return (createdUs >= worth && now - createdMs >= this.#quietMs) || (us >= worth && now - appliedMs >= this.#quietMs)
   }

@@ -25,9 +25,6 @@ export type WorkerSnapshotDependencies = Readonly<{
   send: (message: FromWorker) => void
 }>
 
-/** Under load, snapshots follow each other faster than this. Those are not compressed, because they are soon replaced. */
-const shortLivedMs = 5_000
-
 export class WorkerSnapshots {
   readonly #deps: WorkerSnapshotDependencies
   /**
@@ -37,8 +34,6 @@ export class WorkerSnapshots {
   /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
   readonly #newest = new Map<number, number>()
   readonly #running = new Set<number>()
-  /** By shard: when the newest snapshot was begun. */
-  readonly #begunMs = new Map<number, number>()
   written = 0
   failed = 0
 
@@ -134,11 +129,10 @@ export class WorkerSnapshots {
   }
 
   #begin(shard: Shard): Steps<WrittenSnapshot> {
-    const { schedule, disk, dataDirectory, clock } = this.#deps
+    const { schedule, disk, dataDirectory } = this.#deps
+    // Compression saves four fifths of the file, but is not worth its time if the file is soon replaced
+    const packs = !schedule.isShortLived(shard.id)
     schedule.began(shard.id)
-    const now = clock.monotonicMs()
-    const packs = now - (this.#begunMs.get(shard.id) ?? -Infinity) >= shortLivedMs
-    this.#begunMs.set(shard.id, now)
     return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs })
   }
 }

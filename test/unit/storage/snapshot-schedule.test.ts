@@ -90,3 +90,20 @@ describe('a snapshot by what replaying would take', () => {
     expect(taken).toHaveLength(5)
   })
 })
+
+// A shard without series is busy from 8 ms of replay on: one record of 53,200 samples
+it.each([
+  [54_000, 4_999, true],
+  [54_000, 5_000, false],
+  [53_000, 4_999, false],
+  [53_000, 5_000, false],
+])('a snapshot of %i new samples, %i ms after the last one, is short-lived: %s', async (samples, afterMs, expected) => {
+  const { clock, schedule } = rig([0], false)
+  schedule.applied(0, samples, 0)
+  expect(schedule.isShortLived(0), 'the first one').toBe(false)
+  schedule.began(0)
+  schedule.ended(0, 0)
+  await clock.advance(afterMs)
+  schedule.applied(0, samples, 0)
+  expect(schedule.isShortLived(0)).toBe(expected)
+})
