@@ -21,8 +21,9 @@ export const longTests = {
 
 /** Tests of rare faults, damaged files and hostile input. Few changes affect them, so they have their own script, which CI runs too. */
 export const faultTests = [
-  'test/sim/hive{,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
-  'test/sim/{alertmanager-cluster,clock-*,ha-pair,series-limits,snapshot-recovery,storage-full,worker-snapshot}.test.ts',
+  'test/sim/hive{,-ending,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
+  'test/sim/{alertmanager-cluster,clock-*,ha-pair,membership,remote-write,series-limits,shipping}.test.ts',
+  'test/sim/{dump,head-files,snapshot-recovery,storage-deletion,storage-full,storage-life,worker-snapshot}.test.ts',
   'test/{sim,peers}/*-{crash,crash-late,damage,faults}.test.ts',
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',
   'test/bench/neighbours.test.ts',

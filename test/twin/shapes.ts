@@ -192,10 +192,11 @@ class SeveralWorkers extends Shape {
 class WithBucket extends Shape {
   readonly name = 'a bucket'
   #bucket: string | null = null
+  #starts = 0
 
   protected flags(): string[] {
     const bucket = `--objstore.config={type: FILESYSTEM, config: {directory: '${this.#bucket}'}}`
-    return ['--storage.workers=1', ...(this.#bucket === null ? [] : [bucket])]
+    return [`--storage.workers=${[2, 1, 3][this.#starts++ % 3]}`, ...(this.#bucket === null ? [] : [bucket])]
   }
 
   /** Uploads all blocks, and removes them from the data directory, as its retention would after a minute. */

@@ -22,8 +22,8 @@ const directory = temporaryDirectory()
 afterAll(directory.remove)
 const current = env['TWIN_LAUNCHER'] ?? program
 const released = launcherOf(releases.at(-1), directory.path)
-// A server with a bucket has one worker too, so the short run does without that shape
-const names = env['TWIN_SHAPES']?.split(',') ?? Object.keys(shapes).filter((name) => env['TWIN'] === '1' || isLong || name !== 'one worker')
+// The server with a bucket has one worker or several in turn, so the short run does without those shapes
+const names = env['TWIN_SHAPES']?.split(',') ?? (env['TWIN'] === '1' || isLong ? Object.keys(shapes) : ['a hive', 'a bucket'])
 const common = {
   shapes: names.filter((name) => name !== 'a hive' || natsMissing === ''),
   programs: { current, released: released || current },
