@@ -19,7 +19,7 @@ export const longTests = {
   'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }
 
-/** Tests of rare faults, damaged files and hostile input. Few changes affect them, so they have their own script, which CI runs too. */
+/** Tests of rare faults, damaged files and hostile input. They have their own script to keep `npm test` short. CI runs both. */
 export const faultTests = [
   'test/sim/hive{,-ending,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
   'test/sim/{alertmanager-cluster,clock-*,ha-pair,membership,remote-write,series-limits,shipping}.test.ts',

@@ -47,7 +47,7 @@ export function countTargets(targets: readonly ActiveTarget[], { movingHashes = 
 
 /**
  * Counts each target of a hive once. Only one of the two nodes that scrape a target may know that it is moving, such as the stand-in for a
- * node that is merely slow. So if any target is moving, all nodes are asked again, and told which targets not to add up.
+ * node that is merely slow. So if any target is moving, a second request names the targets that no node may add up.
  */
 export async function countTargetsOnce(
   request: (counting: TargetCounting) => Promise<readonly TargetCount[]>,

@@ -8,7 +8,7 @@ import { connect, createServer as createTcpServer, type AddressInfo, type Server
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { defaultHttpClientOptions, type HttpClientOptions, type OAuth2Options, type TlsOptions } from '../../../src/model/http-options.ts'
+import { defaultTlsOptions, defaultHttpClientOptions, type HttpClientOptions, type OAuth2Options } from '../../../src/model/http-options.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
 import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
@@ -37,19 +37,6 @@ function client(options: Partial<HttpClientOptions> = {}, environment: Record<st
 const get = (from: HttpClient, url: string, request: Partial<HttpRequest> = {}): Promise<HttpResponse> =>
   from.request({ method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 0, ...request })
 const text = (answer: HttpResponse): string => Buffer.from(answer.body).toString()
-
-const noTls: TlsOptions = {
-  ca: '',
-  caFile: '',
-  cert: '',
-  certFile: '',
-  key: '',
-  keyFile: '',
-  serverName: '',
-  insecureSkipVerify: false,
-  minVersion: '',
-  maxVersion: '',
-}
 
 describe('TLS', () => {
   const server = (extra: object = {}): Promise<number> =>
@@ -82,7 +69,7 @@ describe('TLS', () => {
     ],
   ] as const)('refuses %s', async (what, tls, message) => {
     const port = await server(what === 'too old a version' ? { minVersion: 'TLSv1.3' } : {})
-    await expect(get(client({ tls: { ...noTls, ...tls } }), `https://127.0.0.1:${port}/`)).rejects.toThrow(message)
+    await expect(get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${port}/`)).rejects.toThrow(message)
   })
 
   it.each([
@@ -97,7 +84,7 @@ describe('TLS', () => {
     ['no verification', { insecureSkipVerify: true }, /^TLSv1\.3/],
     ['a version', { ca: caCertificate, minVersion: 'TLS12', maxVersion: 'TLS12' }, /^TLSv1\.2/],
   ] as const)('accepts %s', async (_, tls, seen) => {
-    expect(text(await get(client({ tls: { ...noTls, ...tls } }), `https://127.0.0.1:${await server()}/`))).toMatch(seen)
+    expect(text(await get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${await server()}/`))).toMatch(seen)
   })
 
   const lower = { cert: lowerCertificate, key: lowerKey }
@@ -113,7 +100,7 @@ describe('TLS', () => {
     ['the newest version where old ones may be', {}, { ca: caCertificate, minVersion: 'TLS10' }, /^TLSv1\.3/],
   ] as const)('as Go does, accepts %s', async (_, serving, tls, seen) => {
     const port = await server(serving)
-    expect(text(await get(client({ tls: { ...noTls, ...tls } }), `https://127.0.0.1:${port}/`))).toMatch(seen)
+    expect(text(await get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${port}/`))).toMatch(seen)
   })
 
   it('shows a client certificate, and another one when the files change', async () => {
@@ -121,7 +108,7 @@ describe('TLS', () => {
     const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')]
     writeFileSync(certFile, clientCertificate)
     writeFileSync(keyFile, clientKey)
-    const own = client({ tls: { ...noTls, ca: caCertificate, certFile, keyFile } })
+    const own = client({ tls: { ...defaultTlsOptions, ca: caCertificate, certFile, keyFile } })
     expect(text(await get(own, `https://127.0.0.1:${port}/`))).toContain(' client ')
     writeFileSync(certFile, serverCertificate)
     writeFileSync(keyFile, serverKey)
@@ -134,14 +121,14 @@ describe('TLS', () => {
       response.end(request.httpVersion)
     })
     const port = await listen(h2 as unknown as TcpServer)
-    const tls = { ...noTls, ca: caCertificate }
+    const tls = { ...defaultTlsOptions, ca: caCertificate }
     expect(text(await get(client({ tls, enableHttp2: false }), `https://127.0.0.1:${port}/`))).toBe('1.1')
     expect(text(await get(client({ tls, enableHttp2: true }), `https://127.0.0.1:${port}/`))).toBe('2.0')
   })
 
   it('says when the other side speaks plain HTTP', async () => {
     const port = await plain((_, response) => response.end())
-    await expect(get(client({ tls: noTls }), `https://127.0.0.1:${port}/`)).rejects.toThrow(
+    await expect(get(client({ tls: defaultTlsOptions }), `https://127.0.0.1:${port}/`)).rejects.toThrow(
       'http: server gave HTTP response to HTTPS client',
     )
   })
@@ -184,7 +171,7 @@ describe('proxies', () => {
     const own = client({
       proxyUrl: `http://u:p@127.0.0.1:${port}`,
       proxyConnectHeader: { 'X-Proxy': ['yes'] },
-      tls: { ...noTls, ca: caCertificate },
+      tls: { ...defaultTlsOptions, ca: caCertificate },
     })
     expect(text(await get(own, `https://localhost:${target}/`))).toBe('secret')
     expect(seen).toEqual([`CONNECT localhost:${target} auth=Basic dTpw x=yes`])
@@ -192,7 +179,7 @@ describe('proxies', () => {
 
   it('says why a tunnel was refused, and that the proxy cannot be reached', async () => {
     const { port } = await proxy(407)
-    const tls = { ...noTls, ca: caCertificate }
+    const tls = { ...defaultTlsOptions, ca: caCertificate }
     await expect(get(client({ proxyUrl: `http://127.0.0.1:${port}`, tls }), 'https://localhost:1/')).rejects.toThrow(
       'Get "https://localhost:1/": Proxy Authentication Required',
     )

@@ -47,7 +47,7 @@ export class MeasuredNodes {
     return this.#discovered.path
   }
 
-  /** Adds targets by file discovery, to all nodes at once. After a reload, the first node would own them until the others have them. */
+  /** Adds targets by file discovery, to all nodes at once. With a reload, the first node would scrape them all for a while. */
   discover(files: readonly string[]): void {
     for (const [i, text] of files.entries()) writeFileSync(join(this.discovered, `${i}.next`), text)
     for (const i of files.keys()) renameSync(join(this.discovered, `${i}.next`), join(this.discovered, `${i}.json`))
