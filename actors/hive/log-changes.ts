@@ -121,17 +121,11 @@ export class LogChanges {
 
   /** One attempt of `continueLog`. Resolves with undefined if there is no decision yet. */
   async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs, isOver }: Attempt): Promise<ReplicaPosition | null | undefined> {
-    const { membership, clock, log, random, logger, save, renew, begins, joined } = this.#deps
+    const { membership, clock, random, logger, save, renew } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
-    if (first !== replica.log && base === replica.offset && (await this.#mayBegin(shard, row))) {
-      await log.restart(shard, first)
-      if (isOver()) return null
-      await begins(shard, first)
-      clock.after(0, () => joined(shard))
-      return { log: first, offset: first - 1 }
-    }
+    if (endsAtBase(row, replica) && (await this.#mayBegin(shard, row))) return this.#begin(shard, first, isOver)
     if (polls === 0) return undefined
     const others = await this.#others(shard, row)
     const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.positions] : others.positions)
@@ -168,7 +162,20 @@ export class LogChanges {
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
     })
     logger.warn({ shard, behind: replica.offset }, 'NATS has lost the log of a shard: a new one begins after the records of this node')
-    return undefined
+    // Queries cannot read the shard until a replica follows the new log, so this one does not wait for its next poll.
+    const changed = membership.table.rows[shard]!
+    const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
+    return mayBegin ? this.#begin(shard, logOf(changed), isOver) : undefined
+  }
+
+  /** Switches the replica to the new log that begins at `first`. */
+  async #begin(shard: ShardId, first: Offset, isOver: () => boolean): Promise<ReplicaPosition | null> {
+    const { clock, log, begins, joined } = this.#deps
+    await log.restart(shard, first)
+    if (isOver()) return null
+    await begins(shard, first)
+    clock.after(0, () => joined(shard))
+    return { log: first, offset: first - 1 }
   }
 
   /**
@@ -249,6 +256,10 @@ export class LogChanges {
     this.#stopped = true
   }
 }
+
+/** Whether a replica of a former log has exactly the records after which the current log begins, so that it can switch to it. */
+export const endsAtBase = (row: TableRow, { log, offset }: ReplicaPosition): boolean =>
+  log !== logOf(row) && row.logs?.at(-1)?.base === offset
 
 /** The last offset up to which a replica has the same records as the current log. */
 export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): Offset {

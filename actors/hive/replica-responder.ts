@@ -19,7 +19,7 @@ import { busyPollMs, replyMs, settledMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
-  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isMoving' | 'movesOf'>
+  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
   workers: StorageWorkers
   membership: Membership
   hiveLog: HiveLog
@@ -72,7 +72,11 @@ export class ReplicaResponder implements OwnReplicas {
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
     if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
-    if (shards.some((shard) => replicas.isSplitting(shard))) await this.#untilSplit(shards, isPatient && !isPartitioned)
+    const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
+    const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
+    const waitMs = isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs
+    if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
+    if (isPatient && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
@@ -89,7 +93,7 @@ export class ReplicaResponder implements OwnReplicas {
         const isBehind = !isPatient && end - received[i]! > behindMax
         const needsEnd = isLookedUp || (!isPatient && this.#mayLack(shard))
         const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
-        await this.#untilApplied(shard, offset, isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs)
+        await this.#untilApplied(shard, offset, waitMs)
       }),
     )
     const responses = await workers.requestAbout(shards, operation, request, signal)
@@ -100,16 +104,16 @@ export class ReplicaResponder implements OwnReplicas {
     // The caller learns of the split from the table, and then asks for the child too.
     const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
     if (split !== undefined) {
-      await this.#untilSplit(shards, isPatient && !isPartitioned)
+      await this.#waitWhile(isSplitting, waitMs)
       throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
     }
     return responses
   }
 
-  async #untilSplit(shards: readonly ShardId[], isPatient: boolean): Promise<void> {
-    const { replicas, clock } = this.#deps
-    const endMs = clock.monotonicMs() + (isPatient ? patientWaitMs : appliedWaitMs)
-    while (shards.some((shard) => replicas.isSplitting(shard)) && clock.monotonicMs() < endMs) await clock.sleep(busyPollMs)
+  async #waitWhile(condition: () => boolean, waitMs: number): Promise<void> {
+    const { clock } = this.#deps
+    const endMs = clock.monotonicMs() + waitMs
+    while (condition() && clock.monotonicMs() < endMs) await clock.sleep(busyPollMs)
   }
 
   /** Returns this node's view of some shards. If NATS does not confirm the end of a log, it reports the highest offset known here. */

@@ -16,7 +16,7 @@ import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
 import type { HandedOver } from './hand-over.ts'
 import type { HiveLog } from './hive-log.ts'
-import { sharedUntil } from './log-changes.ts'
+import { endsAtBase, sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
@@ -105,6 +105,14 @@ export class ShardReplicas {
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
     const isNew = shard >= rows.length || rows[shard]!.logs?.at(-1)?.splitMs !== undefined
     return isNew || this.followsLog(shard)
+  }
+
+  /** Whether the replica of a shard is about to switch to a new log, so that it is worth waiting for. */
+  isSwitching(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    const row = membership.table.rows[shard]
+    const position = workers.holds(shard) ? workers.positionOf(shard) : null
+    return row !== undefined && position !== null && !this.#of(shard).isOutdated && endsAtBase(row, position)
   }
 
   /** See LogChangesDependencies. */

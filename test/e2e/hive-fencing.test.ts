@@ -4,7 +4,7 @@ import { cpSync, rmSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { natsNode } from '../support/nats/hive.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
-import { freePort, temporaryDirectory, until } from '../support/processes.ts'
+import { freePort, temporaryDirectory } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome } from '../support/server.ts'
@@ -57,8 +57,7 @@ function client() {
         const stored = [0, 1, 2, 3].map((n) => result.find(({ metric }) => metric.n === `${n}`)?.values.map(([, value]) => +value) ?? [])
         return acknowledged.filter((value) => !stored.every((values) => values.includes(value)))
       }
-      await until('all samples can be read', async () => (await lost()).length === 0, 40_000, 250).catch(() => {})
-      expect(await lost()).toEqual([])
+      await expect.poll(lost, { timeout: 40_000, interval: 250 }).toEqual([])
     },
   }
 }
@@ -108,5 +107,6 @@ it.skipIf(natsMissing)('a second founder joins the older hive with its samples, 
   expect((await founder.api('cluster')).nodes.map(({ name }) => name)).toEqual(['member', 'new'])
   const nats = await natsNode(empty, 'promhive')
   onTestFinished(() => nats.close())
-  expect((await nats.link.manager.streams.names().next()).filter((name) => name.includes('-log-'))).toHaveLength(2)
+  const logs = async () => (await nats.link.manager.streams.names().next()).filter((name) => name.includes('-log-'))
+  await expect.poll(logs, { timeout: 20_000 }).toHaveLength(2)
 })
