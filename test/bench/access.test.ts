@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { Agent, request } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
 import { bearer, tokenLine } from '../support/access/guarded.ts'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf } from '../support/usage.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { program, ServerHome } from '../support/server.ts'
 

@@ -3,13 +3,13 @@
 // Small in every run; BENCH=1: 10,000 alerts in 1,000 groups, 500 silences, 100 inhibition rules for 75 seconds.
 // BENCH_GROUPS=10000 makes it 100,000 alerts.
 // BENCH_PEERS=/usr/bin/prometheus-alertmanager,… puts other programs with Alertmanager's flags through the same, one after the other.
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf, mebibytesOf } from '../support/usage.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 
@@ -81,8 +81,7 @@ async function post(url: string, path: string, body: unknown): Promise<void> {
 
 /** Seconds of CPU since its start, and its resident memory, MiB: the most it had, and what it has. */
 function costOf(pid: number): { cpuSeconds: number; peakMib: number; nowMib: number } {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  const mib = (name: string): number => Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)![1]) / 1024)
+  const mib = (field): number => Math.round(mebibytesOf(pid, field))
   return { cpuSeconds: cpuOf(pid), peakMib: mib('VmHWM'), nowMib: mib('VmRSS') }
 }
 

@@ -4,7 +4,7 @@
 // The nodes are asked in turn, as by a load balancer; and then one of them alone, which has the most to do: that is how much sooner a
 // single answer comes. Only with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf } from '../support/usage.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'

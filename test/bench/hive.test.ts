@@ -4,7 +4,7 @@
 // BESIDE=…/src/cli/promhive.ts is the program of a built checkout of the other version.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { cpuByThread, cpuOf } from '../support/cpu.ts'
+import { cpuByThread, cpuOf } from '../support/usage.ts'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'

@@ -1,9 +1,8 @@
 // What a large cluster costs beside Prometheus: CPU time and memory of finding 50,000 pods, and of following a stream of changes.
 // Large size only: BENCH=1.
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf, mebibytesOf } from '../support/usage.ts'
 import { KubernetesApi, type KubernetesObject } from '../support/kubernetes/api.ts'
 import { serveKubernetes } from '../support/kubernetes/http.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
@@ -63,9 +62,6 @@ function pod(i: number, turn: number): KubernetesObject {
   }
 }
 
-const mebibytes = (pid: number, field: 'VmHWM' | 'VmRSS'): number =>
-  Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
-
 it.skipIf(process.env['BENCH'] !== '1' || missingPrograms(prometheus))(
   'many pods cost less than in Prometheus (skipped unless BENCH=1: it takes minutes)',
   { timeout: 1_200_000 },
@@ -99,7 +95,7 @@ it.skipIf(process.env['BENCH'] !== '1' || missingPrograms(prometheus))(
       }
       await until(`${name} has found all`, found, 400_000, 500)
       await sleep(6_000)
-      const [startCpu, peak] = [cpuOf(program.pid), mebibytes(program.pid, 'VmHWM')]
+      const [startCpu, peak] = [cpuOf(program.pid), mebibytesOf(program.pid, 'VmHWM')]
       let turn = 1
       const endMs = performance.now() + seconds * 1_000
       while (performance.now() < endMs) {
@@ -112,7 +108,7 @@ it.skipIf(process.env['BENCH'] !== '1' || missingPrograms(prometheus))(
         'start, CPU s': startCpu,
         'start, peak MiB': Math.round(peak),
         'a change, CPU ms': Number((((cpuOf(program.pid) - startCpu) / changes) * 1000).toFixed(2)),
-        'then, MiB': Math.round(mebibytes(program.pid, 'VmRSS')),
+        'then, MiB': Math.round(mebibytesOf(program.pid, 'VmRSS')),
       }
       await program.stop('SIGKILL')
       api.compact()

@@ -2,7 +2,6 @@
 // the program). Each query gets new processes, so caches are cold. Answers are compared with the formula of the generated samples.
 // With BENCH=1 30 days of 10,000 series at 60 s, otherwise of 12. BENCH_BUCKET names a directory that has these samples, compacted.
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { get } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
@@ -15,7 +14,7 @@ import { nodeClock } from '../../src/ports/node/clock.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import * as generated from '../support/buckets/generated.ts'
 import { startThanos } from '../support/buckets/thanos.ts'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf, mebibytesOf } from '../support/usage.ts'
 import { installed, temporaryDirectory, type Process } from '../support/processes.ts'
 import { ServerHome } from '../support/server.ts'
 
@@ -78,7 +77,7 @@ async function measure(url: string, processes: readonly Process[], { query, time
   const [body] = await once(get(`${url}/api/v1/${stepMs === 0 ? 'query' : 'query_range'}?${parameters}`), 'response')
   const response = await json(body)
   const seconds = cpu() - before
-  const peakOf = ({ pid }: Process): number => Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024
+  const peakOf = ({ pid }: Process): number => mebibytesOf(pid, 'VmHWM')
   const mib = processes.reduce((sum, one) => sum + peakOf(one), 0)
   expect(response.error).toBeUndefined()
   // Thanos lists notes on the metric's name among its warnings

@@ -3,7 +3,6 @@
 // BENCH_WRAP='prlimit --…' starts the server through another command.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { get } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,6 +12,7 @@ import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { Exporter } from '../support/exporter.ts'
 import { until } from '../support/processes.ts'
 import { node, ServerHome, type Server } from '../support/server.ts'
+import { mebibytesOf } from '../support/usage.ts'
 
 const large = process.env['BENCH'] === '1'
 const size = large
@@ -86,7 +86,7 @@ async function beside(what: string, heavy: () => Promise<void>): Promise<void> {
   const [steady] = await server.samples(`up{job="steady"}[${Math.ceil((Date.now() - fromMs) / 1000) + 1}s]`)
   const times = steady!.values.filter(([, up]) => up === 1).map(([timeMs]) => timeMs)
   const missed = times.slice(1).reduce((sum, timeMs, i) => sum + Math.round((timeMs - times[i]!) / 1000) - 1, 0)
-  const peakMiB = Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${server.process.pid}/status`, 'utf8'))?.[1]) / 1024
+  const peakMiB = mebibytesOf(server.process.pid, 'VmHWM')
   table.push(`| ${what} | ${latest.toFixed(0)} ms | ${idle.toFixed(0)} ms | ${missed} | ${peakMiB.toFixed(0)} MiB |`)
   // every probe was let in
   expect(latest).toBeLessThan(60_000)

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf } from '../support/usage.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 

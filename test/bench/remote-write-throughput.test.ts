@@ -2,7 +2,7 @@
 // machine. The CPU time of Promhive's busiest thread bounds what more cores could give. Only with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
 import { comparedServers, startCompared } from '../support/compared-servers.ts'
-import { cpuByThread } from '../support/cpu.ts'
+import { cpuByThread } from '../support/usage.ts'
 import { scrapedSeries } from '../support/kubernetes/cluster-load.ts'
 import { clusterTargets } from '../support/kubernetes/cluster-metrics.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'

@@ -1,12 +1,12 @@
 // Time from a start after kill -9 until everything is there again. Small in every run; BENCH=1: a million series of 1000 targets.
 // BENCH_PEERS=/usr/bin/prometheus,… puts other programs with Prometheus' flags through the same, one after the other.
 import { spawn, type ChildProcess } from 'node:child_process'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf, mebibytesOf } from '../support/usage.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 
@@ -97,12 +97,11 @@ it.each([['promhive', [node, program, 'serve']], ...peers.map((path): [string, s
     writeFileSync(join(directory, 'prometheus.yml'), 'global: {}\n')
     const { child, readyMs } = await start(command, directory, port)
     const cpuMs = cpuOf(child.pid!) * 1_000
-    const residentKiB = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))![1]
+    const peakMib = mebibytesOf(child.pid, 'VmHWM')
     expect(await countOf(port, '{job="bench"}', timeMs)).toBe(before)
     if (large)
       console.log(
-        `${name}: ${before} series, ready in ${readyMs.toFixed(0)} ms, ${cpuMs.toFixed(0)} ms CPU, ` +
-          `peak ${(Number(residentKiB) / 1024).toFixed(0)} MiB`,
+        `${name}: ${before} series, ready in ${readyMs.toFixed(0)} ms, ${cpuMs.toFixed(0)} ms CPU, ` + `peak ${peakMib.toFixed(0)} MiB`,
       )
     await end(child)
   },

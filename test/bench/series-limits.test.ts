@@ -1,6 +1,5 @@
 // Real servers with a memory limit, against floods of series. Prints the peaks of anonymous memory, which must stay below the limit.
 // LIMIT_MIB (500) is the limit, of which GOMEMLIMIT gets nine tenths, as in a container. FLOOD_SECONDS (40) is the length of a flood.
-import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,6 +8,7 @@ import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome } from '../support/server.ts'
+import { mebibytesOf } from '../support/usage.ts'
 
 const limitMib = Number(process.env['LIMIT_MIB'] ?? 500)
 const floodMs = Number(process.env['FLOOD_SECONDS'] ?? 40) * 1000
@@ -66,7 +66,7 @@ function homeOf(config, flags = []) {
 
 function anonymousMib(pid) {
   try {
-    return Math.round(Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1024)
+    return Math.round(mebibytesOf(pid, 'RssAnon'))
   } catch {
     return 0
   }

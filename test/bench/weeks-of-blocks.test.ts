@@ -7,6 +7,7 @@ import { afterAll, expect, it } from 'vitest'
 import { freePort, installed, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 import { blockMs, writeWeeks } from '../support/tsdb/weeks.ts'
+import { mebibytesOf } from '../support/usage.ts'
 
 const isLarge = process.env['BENCH'] === '1'
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
@@ -53,7 +54,6 @@ const requests = [
 /** From the scheduler, because the ticks of `cpuOf` are longer than many of these queries. */
 const cpuMsOf = (pid) =>
   readdirSync(`/proc/${pid}/task`).reduce((sum, id) => sum + parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8')) / 1e6, 0)
-const anonymousMibOf = (pid) => /RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1] / 1024
 
 /** Returns the answers by the names of the requests, and figures: the CPU time of each request is the mean of its two repetitions. */
 async function measure(command, ...before) {
@@ -66,7 +66,7 @@ async function measure(command, ...before) {
   const figures = new Map()
   const add = (name, value) => figures.set(name, (figures.get(name) ?? 0) + value)
   let peakMib = 0
-  const watch = setInterval(() => (peakMib = Math.max(peakMib, anonymousMibOf(server.pid))), 20)
+  const watch = setInterval(() => (peakMib = Math.max(peakMib, mebibytesOf(server.pid, 'RssAnon'))), 20)
   try {
     await until('the server is ready', async () => (await fetch(`http://${address}/-/ready`)).ok, 60_000)
     if (isLarge) await new Promise((resolve) => setTimeout(resolve, 3_000))

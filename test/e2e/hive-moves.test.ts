@@ -2,7 +2,7 @@
 // samples are written. A lone node gets the same: every answer must be equal to its. LONG=1; hive.test.ts is the small one.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { cpuOf } from '../support/cpu.ts'
+import { cpuOf } from '../support/usage.ts'
 import { AlertNotes, Targets, Writer } from '../support/hive/load.ts'
 import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'

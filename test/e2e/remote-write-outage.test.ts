@@ -2,7 +2,6 @@
 // some twenty minutes.
 // What the simulation shows in virtual time (test/sim/remote-write.test.ts) is measured here: memory, scrapes and queries of a real server.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
@@ -13,6 +12,7 @@ import { freePort, until } from '../support/processes.ts'
 import { RecordingAppender } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 import { openReceiver } from '../support/write-receiver.ts'
+import { mebibytesOf } from '../support/usage.ts'
 
 const minuteMs = 60_000
 const [targets, series] = [20, 1_250]
@@ -39,8 +39,7 @@ class CountingAppender extends RecordingAppender {
   }
 }
 
-const rssOf = (server: Server): number =>
-  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${server.process.pid}/status`, 'utf8'))![1]) / 1024
+const rssOf = (server: Server): number => mebibytesOf(server.process.pid, 'VmRSS')
 
 it.skipIf(process.env['LONG'] !== '1')('the receiver is away, slow and broken (LONG=1)', { timeout: 40 * minuteMs }, async () => {
   const appender = new CountingAppender()

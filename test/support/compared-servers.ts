@@ -1,7 +1,7 @@
 // Promhive and the programs in BENCH_PEERS, started in the same way, for benchmarks that give them the same load one after the other.
 // A peer is VictoriaMetrics if its path says so, and otherwise takes the flags of Prometheus.
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { basename, join } from 'node:path'
 import { freePort, Process, temporaryDirectory, until } from './processes.ts'
@@ -12,6 +12,16 @@ export const comparedServers = [
   { name: 'promhive', command: [node, process.env['LAUNCHER'] ?? program, 'serve'] },
   ...peers.map((path) => ({ name: basename(path), command: [path] })),
 ]
+
+function usedBytes(path: string): number {
+  try {
+    return readFileSync(path).findLastIndex((byte) => byte !== 0) + 1
+  } catch (error) {
+    // The server keeps running, and may have removed the file
+    if (error.code === 'ENOENT') return 0
+    throw error
+  }
+}
 
 export async function startCompared({ name, command: [file, ...args] }: (typeof comparedServers)[number], config: object) {
   const { path, remove } = temporaryDirectory()
@@ -42,6 +52,11 @@ export async function startCompared({ name, command: [file, ...args] }: (typeof 
     async value(query: string): Promise<number> {
       const { body } = await send(`/api/v1/query?${new URLSearchParams({ query, nocache: '1' })}`)
       return Number(JSON.parse(String(body)).data.result[0]?.value[1])
+    },
+    /** The size of the data directory, without the zeros at the end of preallocated files. */
+    storedBytes(): number {
+      const files = readdirSync(data, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
+      return files.reduce((sum, file) => sum + usedBytes(join(file.parentPath, file.name)), 0)
     },
     async stop(): Promise<void> {
       agent.destroy()

@@ -1,8 +1,8 @@
 // A lone node or a hive of real processes, and the CPU time and memory that each node uses above idle. Needs Linux.
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { cpuByThread, cpuOf } from '../cpu.ts'
+import { cpuByThread, cpuOf, mebibytesOf } from '../usage.ts'
 import { startNats } from '../nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../processes.ts'
 import { ServerHome, type Server } from '../server.ts'
@@ -11,8 +11,7 @@ import { ServerHome, type Server } from '../server.ts'
 export const nodeCounts = (process.env['NODES'] ?? '1,3,8').split(',').map(Number)
 
 const idleSeconds = 15
-const megabytesOf = ({ process: { pid } }: Server): number =>
-  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
+const megabytesOf = ({ process: { pid } }: Server): number => mebibytesOf(pid, 'VmRSS')
 
 export class MeasuredNodes {
   readonly nodes: Server[] = []

@@ -1,7 +1,7 @@
 // Real nats-servers for tests: one, or a cluster, on free ports of loopback, with their stores in a temporary directory.
 // NATS_SERVER=… names another program than the one on PATH.
 import { writeFileSync } from 'node:fs'
-import { cpuOf } from '../cpu.ts'
+import { cpuOf } from '../usage.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../processes.ts'
 
 const program = process.env['NATS_SERVER'] ?? 'nats-server'

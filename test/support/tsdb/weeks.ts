@@ -21,8 +21,9 @@ const requests = (most) => (value, rng) => value + rng.below(most)
 const load = (value, rng) => Math.round(Math.abs(value * 90 + rng.below(80) - 20)) / 100
 const bytes = (value, rng) => Math.abs((value || 2 ** 28) + 4096 * (rng.below(201) - 100))
 
-/** The 500 series of a node. */
-function* seriesOf(node, block) {
+export const seriesOfNode = 500
+
+export function* seriesOf(node, block) {
   const series = (name, next, labels = {}) => ({
     labels: labelsFromObject({ __name__: name, job: 'bench', instance: `node-${node}:9100`, ...labels }),
     next,

@@ -1,4 +1,4 @@
-// What processes have worked so far. Needs Linux.
+// The CPU time and memory that processes use. Needs Linux.
 import { readdirSync, readFileSync } from 'node:fs'
 
 /** User and system time of a process, s. */
@@ -15,6 +15,11 @@ export function cpuByThread(pid: number): Map<string, number> {
     threads.set(known, (threads.get(known) ?? 0) + seconds)
   }
   return threads
+}
+
+/** Resident memory of a process: `VmRSS` now, `VmHWM` at its peak, `RssAnon` now without mapped files. */
+export function mebibytesOf(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon'): number {
+  return Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1024
 }
 
 /** Behind the program's name, in ticks of 10 ms: user is the 12th word, system the 13th. */
