@@ -1,8 +1,8 @@
 // A node's access to the shard logs in NATS JetStream. A record that NATS has not accepted within a second is spooled to disk and sent
-// later (spool.ts); shards drop duplicates. NATS may also lose records that it has accepted, so the writer keeps each one until a replica
-// has applied it. When a new log replaces a lost one, the writer resends these records. It first announces the labels of its open series
-// again, because the replica that the new log continues from may not know them. A superseded process resends its records in the same way,
-// under another publisher id (fenced-exit.ts).
+// later (spool.ts); shards drop duplicates. NATS may also lose records that it has accepted, so the writer keeps each one until some
+// seconds after its ack. When a new log replaces a lost one, the writer resends these records.
+// It first repeats the labels of the series whose refs are in use, its open series, because the replica that the new log continues from may
+// not know them. A superseded process resends its unacked records in the same way, under another publisher id (fenced-exit.ts).
 //
 // The class also tracks whether NATS responds, and which records this node still needs. The logs are trimmed in trimming.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -46,8 +46,8 @@ export interface Announcer {
 export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #log: SharedLog
   readonly #clock: Clock
-  /** By shard: the offsets of this node's last record that NATS has accepted, and of the last one that a replica has acked. */
   readonly #written: Offset[] = []
+  /** By shard: the offset of this node's last record that a replica has acked. */
   readonly #applied: Offset[] = []
   readonly confirmed = new ConfirmedEnds()
   /** By shard: the first offset that the local replica would need after a restart. */
@@ -57,8 +57,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #isSending = true
   /** By shard: a second reader of the records that this node's replica receives. */
   readonly #listeners = new Map<number, (record: LogRecord) => void>()
-  /** By shard: this node's records that NATS has accepted but no replica has applied yet. */
+  /** By shard: this node's records that NATS has accepted and that await an ack. An offset of Infinity marks one that must be resent. */
   readonly #unacked: SentRecord[][] = []
+  /** By shard: the offset of the last record that was resent from memory, because it did not fit in the spool. */
+  readonly #resentTo: Offset[] = []
   /** Unacked records that are being moved to the spool. */
   readonly #spooling = new Set<Readonly<{ shard: ShardId; records: readonly SentRecord[] }>>()
   readonly #recent: RecentRecords[] = []
@@ -124,7 +126,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return end
   }
 
-  /** Whether JetStream has not responded for several seconds. A NATS server without quorum still relays core messages. */
+  /** Whether JetStream has not responded for several seconds. A NATS server without quorum still relays heartbeats. */
   get isUnanswered(): boolean {
     return this.#failedMs > this.#respondedMs && this.quietMs > unresponsiveMs
   }
@@ -155,6 +157,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (this.#spoolSplit!.isPending(shard) && !(await this.#spoolSplit!.whenCopied(shard)))
       return { kind: 'full', why: 'spooled records wait for free space on this disk, because their shard has split' }
     const { publisher } = id
+    // Sequence numbers are doubled, which leaves the odd ones for spooled copies (see below).
     const first = { publisher, sequence: id.sequence * 2 }
     const startMs = this.#clock.monotonicMs()
     if (!spool.holds(shard) && this.#hasLost(shard) && !(await this.#sendLost(shard)))
@@ -222,7 +225,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const moving = { shard, records: unacked }
     this.#spooling.add(moving)
     const outcomes = await Promise.all(unacked.map(keep)).finally(() => this.#spooling.delete(moving))
-    // Queries see these records as hints now, and need not wait for NATS to deliver them.
+    // Queries see these as hinted records now, so they need to wait only for the last acked one.
     if (this.#written[shard] === unacked.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
     // Records that do not fit in the spool stay in memory.
     const left = unacked.filter(({ offset }, i) => outcomes[i]!.kind !== 'ok' && offset > (this.#applied[shard] ?? 0))
@@ -232,15 +235,15 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (!this.#isWatching) this.#watchLater()
   }
 
-  /** Spools a shard's unacked records now. If it splits before them, this node must pass them on to the child, even after a crash. */
+  /** Spools a shard's unacked records now, so that those that follow a split marker in its log reach the child even after a crash. */
   secure(shard: ShardId): Promise<void> {
     return this.#spoolUnacked(shard)
   }
 
   /**
-   * Gives a new shard the records that are kept for its parent, except for those that the appender sends again.
-   * @param beforeSequence the appender's sequence of the first of these.
-   * @returns null if there is nothing to copy. Otherwise the parent's acks must wait for it, because they trim its spool.
+   * Gives a new shard its parent's spooled, unacked and recently acked records, except for those that the appender resends itself.
+   * @param beforeSequence the first sequence that the appender resends.
+   * @returns null if there is nothing to copy. Otherwise the parent's acks must wait for the promise, because they trim its spool.
    */
   split(parent: ShardId, child: ShardId, beforeSequence: number): Promise<void> | null {
     const [spool, spoolSplit] = [this.#spool!, this.#spoolSplit!]
@@ -265,6 +268,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       if (outcome.kind !== 'ok') return false
       if (this.#unacked[shard]![0] !== one) continue
       this.#unacked[shard]!.shift()
+      this.#resentTo[shard] = outcome.offset
       this.#accepted(shard, { ...one, offset: outcome.offset, sentMs: this.#clock.monotonicMs() })
     }
     return true
@@ -362,7 +366,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Whether replicas have applied all that this node had to resend to the log that begins at `first`. */
   hasResent(shard: ShardId, first: Offset): boolean {
-    return this.#logs[shard] === first && this.#spool!.isSettled(shard) && !this.#isSpooling(shard) && !this.#hasLost(shard)
+    const awaitsAck = this.#unacked[shard]?.some(({ offset }) => offset === Infinity || offset <= (this.#resentTo[shard] ?? 0)) === true
+    return this.#logs[shard] === first && this.#spool!.isSettled(shard) && !this.#isSpooling(shard) && !awaitsAck
   }
 
   /** Sends a record to NATS once, without retrying or spooling. Earlier records that NATS has lost are sent first. */
@@ -449,7 +454,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#received = received
   }
 
-  /** Offset of the last record this node has written to a shard; 0: none. */
+  /** The offset up to which a replica must have applied the log for a query to see this node's writes; 0 if there are none. */
   written(shard: ShardId): Offset {
     return this.#written[shard] ?? 0
   }

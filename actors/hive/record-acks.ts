@@ -5,8 +5,8 @@
 // leader holds its acks until the old one has stepped down or timed out: a leader that was just partitioned still serves queries, and would
 // omit acknowledged samples without a warning.
 //
-// An ack also names the newest incarnation of the writer's node that the replica knows. A superseded writer thus learns that it is fenced
-// before it can take an ack, even one for another process, as proof that its own records were applied.
+// An ack also names the newest incarnation of the writer's node that the replica knows. The writer checks this first. If it has been
+// superseded, it ignores the ack, which may be for a record of the newer process.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { acknowledgerOf, type Membership } from '../membership/membership.ts'
@@ -24,7 +24,8 @@ export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array |
 type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
 /**
  * Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it.
- * `moduli` has one entry for each pair, if the hive has split. Older versions send no `epoch`.
+ * `moduli[n]` belongs to the nth pair, and is 1 if it is missing.
+ * `epoch` is that of the writer's newest incarnation; older versions omit it.
  */
 type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[]; moduli?: number[] }
 
@@ -40,7 +41,7 @@ export class RecordAcks {
   readonly #membership: Membership
   readonly #clock: Clock
   readonly #log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>
-  /** By shard: when this node was last the leader. */
+  /** By shard: when this node last sent an ack as its leader. */
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
   readonly #waiting = new Map<number, AckBatch>()
@@ -65,7 +66,7 @@ export class RecordAcks {
     })
   }
 
-  /** Whether this process is still the newest incarnation of its node, given an epoch that a replica has seen. */
+  /** Notes an epoch of this node that a replica has seen, which may fence this process. Returns false if the process is fenced. */
   #isCurrent(epoch: number): boolean {
     this.#membership.noteEpoch(epoch)
     return this.#membership.fence === null
@@ -128,7 +129,7 @@ export class RecordAcks {
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
-    // This node is the preferred leader, and a single failed request does not cause a failover.
+    // The table lists this node first, so another one can have led only during a longer outage, in which it looked dead from here.
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 

@@ -5,8 +5,8 @@ import { setup } from 'xstate'
 /** The node's role in the shard according to the table. `spare`: it is listed for a partial replica although an in-sync one is alive. */
 export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
 /**
- * The replica that the node holds. `outdated`: it must be fetched again. `former`: it follows a log that has been replaced, and waits until
- * log-changes.ts has determined where it continues.
+ * The replica that the node holds. `outdated`: it has diverged, or its log was trimmed past it, so it must be replaced.
+ * `former`: it follows a log that has been replaced, and waits until log-changes.ts has determined where it continues.
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
@@ -34,9 +34,9 @@ export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonl
     idle: { on: { reconcile } },
     // Fetches the files of an in-sync replica if necessary, catches up with the log, and promotes itself.
     copying: moving,
-    // Writes the samples that only it has to the log, and is then copied again or dropped.
+    // An outdated replica writes the samples that no other one has to the log. It is then copied again or dropped.
     renewing: moving,
-    // The table calls it in-sync, but its files are gone.
+    // Removes the node from the in-sync replicas in the table, because its files are gone.
     demoting: moving,
     startingPartial: moving,
     // A partial replica that waits for an in-sync one to catch up.

@@ -1,6 +1,6 @@
-// Stores the remote-write progress of one shard in NATS, so that another node can resume it. The value also names the sending node. It is
-// updated by compare-and-set before every request, and a node stops sending once another has overwritten it. So there is only one sender at
-// a time, and a request that was in flight when its node failed is repeated unchanged.
+// Stores the remote-write progress of one shard in NATS, so that another node can resume it. The value also names the sending node. Changes
+// are stored by compare-and-set before the request is sent, and a node stops sending when it finds that another has overwritten the value.
+// So only one node makes new requests, and a request that was in flight when its node failed is repeated unchanged.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -173,7 +173,7 @@ export class SentPositions implements PositionStore {
           this.#storedMs = clock.monotonicMs()
           return true
         }
-        // A version conflict is either a takeover, possibly by a clone of this node,
+        // A version conflict is either a takeover, by another node or a newer incarnation of this one,
         // or an earlier write of this process whose response was lost.
         const found = await readSent(value)
         if (found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)) {

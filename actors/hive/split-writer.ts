@@ -1,8 +1,10 @@
-// Makes this node's writer follow the splits of shards. A record that is behind a split in the parent's log reaches only the parent, which
-// ignores the child's series in it. So when the table lists a child, the writer sends all unacked records of the parent to the child too.
+// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log. A later record in that log
+// reaches only the parent, which ignores the child's series in it. So when the table lists a child, the writer sends all unacked records of
+// the parent to the child too.
 //
 // An ack names the modulus of its replica. While that is larger than the writer's, the ack does not cover all series of the record, and is
-// held back. A writer thus never discards a record that the child lacks, however late it learns of the split.
+// held back. So are acks while the parent's spool is copied to a child. A writer thus never discards a record that the child lacks, however
+// late it learns of the split.
 import { firstShardsOf, logOf } from '../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../src/model/ids.ts'
 import { modulusOf, parentOf } from '../../protocols/bus/shard-numbers.ts'

@@ -73,6 +73,10 @@ it.each([
   await clock.advance(5_000)
   expect((await newer).kind).toBe(fullMs === 0 ? 'spooled' : 'ok')
   expect(taken).toEqual([1, 2, 3])
+  // Queries have a warning until a replica has applied the resent records
+  expect(hiveLog.hasResent(0, 2 ** 32)).toBe(false)
+  hiveLog.applied(0, 3)
+  expect(hiveLog.hasResent(0, 2 ** 32)).toBe(true)
 })
 
 // A: acked at once. S: spooled during an outage, and acked afterwards. W: waits in the spool when the log is lost.
