@@ -33,7 +33,7 @@ export class HiveRemoteWrite {
   /** Null while there are no endpoints. */
   #config: SenderConfig | null = null
   #metadata: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
-  /** False until the first configuration is applied, because that may have endpoints. */
+  /** False until the first configuration is applied: that may have endpoints, so `begins` must store bases meanwhile. */
   #hasNoEndpoints = false
   #stopPolling: readonly (() => void)[] = []
 
@@ -72,7 +72,7 @@ export class HiveRemoteWrite {
     await Promise.race([this.#poll(), remoteWrite.clock.sleep(requestDeadlineMs)])
   }
 
-  /** Cached briefly, so that all shards share one request. */
+  /** Returns the metadata of all nodes. The response is reused for `metadataEveryMs`, so that all shards share one request. */
   #allMetadata(): Promise<readonly SentMetadata[]> {
     const nowMs = this.#deps.remoteWrite.clock.monotonicMs()
     if (this.#metadata === null || nowMs - this.#metadata.atMs > metadataEveryMs)
@@ -80,7 +80,7 @@ export class HiveRemoteWrite {
     return this.#metadata.response
   }
 
-  /** Also adds senders for the shards that have none yet. */
+  /** Polls all senders, after adding one for each shard that has none yet, such as the child of a split. */
   async #poll(): Promise<void> {
     const { membership, sent, remoteWrite } = this.#deps
     const shards = membership.table.rows.length

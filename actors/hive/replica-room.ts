@@ -1,5 +1,5 @@
-// Keeps a node from copying a replica for which it has no memory. When a node is lost, the others are to replace its replicas. If their
-// heads are full, they would all be killed, so the shards rather stay with fewer replicas until there is room or the node returns.
+// Keeps a node from copying a replica for which it has no memory. When a node is lost, the others replace its replicas. If their heads
+// are already full, that would make them run out of memory too, so the shards keep fewer replicas until there is room or the node returns.
 import { nodeOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { ShardId } from '../../src/model/ids.ts'
@@ -10,7 +10,7 @@ import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 
 export type ReplicaRoomDependencies = Readonly<{ workers: StorageWorkers; membership: Membership; clock: Clock; logger: Logger }>
 
-/** Beyond the head's share, replicas may take this part of the memory that is measured to be free. */
+/** New replicas that exceed the head's memory budget are still admitted if they fit in this fraction of the measured free memory. */
 const freeShare = 1 / 4
 const warnEveryMs = 60_000
 
@@ -26,14 +26,14 @@ export class ReplicaRoom {
     this.#retry = retry
   }
 
-  /** Whether this node may begin to copy a shard. @param copying the number of replicas that it is copying already. */
+  /** Whether this node may begin to copy a shard. @param copying the number of its replicas that are being built or dropped. */
   admits(shard: ShardId, copying: number): boolean {
     if (this.#waiting.has(shard)) return false
     const { workers, membership, clock, logger } = this.#deps
     const { table, number } = membership
     const bytesMax = nodeOf(table, number)?.headBytes || Infinity
     const held = table.rows.filter((_, its) => workers.holds(its)).length
-    // All shards are about equally large
+    // All shards are about equally large, so each new replica is estimated at the average size of those that this node has.
     const addedBytes = (workers.headBytes / Math.max(1, held)) * (copying + 1)
     if (workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare) return true
     if (clock.monotonicMs() - this.#warnedMs >= warnEveryMs) {
@@ -47,7 +47,8 @@ export class ReplicaRoom {
   async #wait(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
     this.#waiting.add(shard)
-    // Learners count for the series limit, and no replicas are balanced while there is one. After a failure, the next wait tries again.
+    // This node stops being a learner if the shard can do without it, because a learner lowers the series limits (`shardHeadBytes`) and
+    // keeps the planner from balancing replicas. If the table cannot be changed now, the next call tries again.
     if (this.#withdrawn(membership.table.rows[shard]!) !== null)
       await membership.changeLogs?.(shard, (row) => this.#withdrawn(row)).catch(() => {})
     await clock.sleep(slowRetryMs)
@@ -55,7 +56,7 @@ export class ReplicaRoom {
     this.#retry()
   }
 
-  /** The row without this node as a learner; null unless the shard has all its replicas anyway. */
+  /** Returns the row without this node as a learner; null if it is not one, or if the shard has too few live in-sync replicas. */
   #withdrawn(row: TableRow): TableRow | null {
     const { membership } = this.#deps
     const { table, number } = membership

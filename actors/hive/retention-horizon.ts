@@ -5,7 +5,7 @@ import type { Bus } from '../../cluster/ports.ts'
 
 const subject = 'hive.room'
 
-/** `limit` is the publisher's size limit. Only nodes with the same limit follow, so that a mistyped flag deletes nothing on other nodes. */
+/** `limit` is the sending node's size limit. Only nodes with that limit adopt its cutoff, so a mistyped flag deletes nothing on others. */
 type Room = Readonly<{ limit: string; fromMs: number }>
 
 export class RetentionHorizon {
@@ -21,7 +21,7 @@ export class RetentionHorizon {
     })
   }
 
-  /** The cutoff: some node with this limit has no room for blocks that end at or before it. -Infinity if all have room. */
+  /** The cutoff: some node with this limit had no room for blocks that end at or before it. It never decreases; -Infinity if unknown. */
   fromMs(limit: string): number {
     return this.#heard.get(limit) ?? -Infinity
   }

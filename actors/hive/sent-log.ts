@@ -12,9 +12,9 @@ import { storedRecords, type StoredRecordsDependencies } from './stored-records.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 const recentBytesMax = 1 << 20
-/** The minimum size at which a record is counted, because many small records take as long to read as a few large ones. */
+/** In `bytes`, a smaller record counts as this size, because many small records take as long to read as a few large ones. */
 const recordBytesMin = 1 << 10
-/** How many records at the beginning of a new log may have samples that were already sent from the lost one. */
+/** The number of records at the start of a new log that are assumed to have samples that were already sent (see `repeatedUntil`). */
 const repeatedRecords = 200
 
 export type SentLogDependencies = Readonly<{
@@ -47,7 +47,7 @@ export class SentLog implements RetainedLog {
   /** The cached last records of the previous log, which NATS has lost. */
   #before: readonly LogRecord[] = []
   #recentBytes = 0
-  /** Number of times records were rebuilt from storage after a log was lost. */
+  /** How often records have been rebuilt from storage. It gives each call of `storedRecords` a new publisher id. */
   #made = 0
   /** Count and size of all records received here. */
   #seen = { records: 0, bytes: 0 }
@@ -66,7 +66,7 @@ export class SentLog implements RetainedLog {
     const { length } = record.bytes
     const last = recent.at(-1)?.offset
     if (last !== undefined && record.offset !== last + 1) {
-      // A restarted storage worker reads some records again.
+      // A restarted storage worker reads some records again. They have been received before, so they are ignored.
       if (record.offset <= last) return
       if (isLaterLog(record.offset, last)) this.#before = this.#recent
       this.#recent = []
@@ -80,7 +80,10 @@ export class SentLog implements RetainedLog {
     while (this.#recentBytes > recentBytesMax) this.#recentBytes -= this.#recent.shift()!.bytes.length
   }
 
-  /** Up to this offset, a receiver may get duplicate samples, because progress in a lost log is only known to the second. */
+  /**
+   * Up to this offset, a receiver may get duplicate samples. Rebuilt records hold whatever the storage has in their time range, which
+   * includes samples that were sent from the lost log, and samples of the first records of the new log.
+   */
   get repeatedUntil(): number {
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     return begin === 1 ? 0 : begin + repeatedRecords
@@ -97,7 +100,7 @@ export class SentLog implements RetainedLog {
   /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
     const { records, bytes } = this.#seen
-    // A stream that NATS has lost starts at 1 again, far below the offsets of a later log.
+    // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. That gap must not count as records.
     const first = Math.max(this.first(), this.#deps.hiveLog.beginOf(this.#deps.shard))
     return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }

@@ -44,9 +44,9 @@ export type ShardSenderDependencies = Readonly<{
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
 
 const newBaseBytes = 16 << 20
-/** Age at which a new base is written: a node that takes over reads the log from the last base on. */
+/** A new base is written when the newest is this old. That limits how much of the log a node must read again when it takes over. */
 const newBaseAgeMs = 600_000
-/** Bases accumulate while a receiver is down. Above this number, every second one is removed. */
+/** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every other one. */
 const basesMax = 12
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
@@ -163,7 +163,7 @@ export class ShardSender {
     const isLost = isSending && (state.positions.isLost || membership.fence !== null)
     switch (nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })) {
       case 'stay':
-        // Restart the wait after the partition, because another node may keep sending meanwhile.
+        // A node that waits to take over starts its wait again after the partition, because another node may keep sending meanwhile.
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
         return
       case 'handOver':
@@ -173,7 +173,7 @@ export class ShardSender {
       case 'forget':
         return this.#forgetLater(nowMs)
       case 'standBy': {
-        // The bases of a lost log are useless in the new one, and the sender may fail at any moment.
+        // Update the bases at once if the log has changed: those of a lost log are useless, and the sender may fail at any moment.
         const followed = workers.positionOf(shard)?.log
         if (state.kind === 'standingBy' && state.log === followed && nowMs - state.keptMs < housekeepingEveryMs) return
         this.#state = { kind: 'standingBy', keptMs: nowMs, log: followed }
@@ -264,13 +264,16 @@ export class ShardSender {
     const { shard, membership, workers } = this.#deps
     const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
     const own = await workers.requestAbout([shard], operations.samples, range)
-    // A replica drops the series of its child before the table lists the child.
+    // A replica drops the series of its child before the table lists the child. In between, their samples would be missed.
     if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
       throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
     return [...own.flat(), ...(await this.#splits.movedSamples(range))]
   }
 
-  /** Where to start if no node knows the progress: at a split that has just happened, or after the oldest base of the lost log. */
+  /**
+   * The offset at which to start if no node knows the progress: the start of the shard's first log if a recent split created it and that
+   * log is lost, or else the record after the oldest base. Undefined if there is no base at `begin`; then only new records are sent.
+   */
   #beginInLostLog(begin: Offset): Offset | undefined {
     const { shard, membership, file, remoteWrite } = this.#deps
     const split = splitLogOf(membership.table.rows[shard]!)
@@ -279,7 +282,7 @@ export class ShardSender {
     return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
   }
 
-  /** The progress of a shard that has just split off; null for others, also if remote write was configured long after the split. */
+  /** The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed or replaced. */
   async #initial(): Promise<Taken | null> {
     const { shard, membership, log } = this.#deps
     const row = membership.table.rows[shard]!
@@ -328,7 +331,7 @@ export class ShardSender {
     const stored = await readSent(this.#deps.value)
     if (stored !== null) this.#heard = stored
     const begin = logOf(this.#deps.membership.table.rows[shard]!)
-    // In a new log, the sender may not have stored its progress yet.
+    // In a new log, the sender may not have stored its progress yet, so assume that it needs the log from the start.
     await this.#ensureBase(stored === null && begin > 1 ? begin : neededBy(stored, begin), stored?.owner)
     const bases = file.bases(shard)
     const newest = bases.at(-1)

@@ -1,6 +1,6 @@
-// Begins the splits that the table asks for, one shard at a time. The leader of the next shard appends a marker to its log: an empty record
-// with twice the modulus. Each replica splits when it meets that record (replica-split.ts), and one of them then adds the child to the
-// table (log-changes.ts). Further markers have no effect, so any node may repeat this step.
+// Begins the splits that the table asks for, one shard at a time. The leader of the shard that splits next appends a marker to its log: an
+// empty record with twice the modulus. Each replica splits when it reaches that record (replica-split.ts), and one of them then adds the
+// child to the table (log-changes.ts). Further markers have no effect, so any node may append one again.
 import { nextToSplit, wantedShards } from '../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
@@ -25,12 +25,12 @@ export type ShardSplitterDependencies = Readonly<{
   logger: Logger
 }>
 
-/** Based on a node number that neither a real node nor an alias has. */
+/** The publisher id of markers. Its node number is above those of real nodes and of the ids that fenced-exit.ts resends records with. */
 const markerPublisher = (2 ** 20 + 1) * publisherEpochs
 
 export class ShardSplitter {
   readonly #deps: ShardSplitterDependencies
-  /** The present and the wanted number of shards, with the revision in which this node first saw them. */
+  /** The current and the wanted number of shards, with the revision of the table in which this node first saw them. */
   #seen = { shards: 0, wanted: 0, revision: 0 }
   /** Why NATS has refused the last attempt of this node; '' if it has not. */
   #failure = ''
@@ -66,7 +66,10 @@ export class ShardSplitter {
     return isSettled ? null : `waiting for a replica of shard ${shard}`
   }
 
-  /** Whether all members know that a split is next. Their writers then spool each record that they do not wait for (hive-log.ts). */
+  /**
+   * Whether all members have a table that asks for the next split. From then on, a writer spools a record of that shard before it stops
+   * waiting for the ack, so that the record reaches the child even if the writer crashes (`secure` in hive-log.ts).
+   */
   #isAnnounced(): boolean {
     const { membership } = this.#deps
     const { table } = membership
@@ -81,7 +84,7 @@ export class ShardSplitter {
     if (table.split === undefined || isPartitioned) return
     const total = table.rows.length
     try {
-      // After NATS has lost a marker, a shard may continue from a replica that has not split.
+      // After NATS has lost a marker, a shard may continue from a replica that has not split. A new marker makes it match the table.
       for (const shard of table.rows.keys()) {
         const isAtEnd = replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
         if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total)) await this.#mark(shard, modulusOf(shard, total))
@@ -89,7 +92,7 @@ export class ShardSplitter {
       const shard = nextToSplit(table)
       const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
       if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {
-        // If NATS has no room for the child's stream, the split must not begin.
+        // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that stream.
         await log.restart(total, 1)
         await this.#mark(shard, 2 * modulusOf(shard, total))
       }

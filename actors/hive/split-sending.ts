@@ -22,21 +22,21 @@ export type SplitSendingDependencies = Readonly<{
   sent: (shard: ShardId) => VersionedValue
 }>
 
-/** Allows for clocks that differ. Samples that both shards send are duplicates, which are normal after a lost log. */
+/** The parent reads a child's samples up to this long after the split, because clocks differ. Both shards may then send some of them. */
 const overlapMs = 5_000
 
 const neededBy = ({ done }: EndpointPositions): number => smallest(done.map((row) => row[0]!))
 
 export class SplitSending {
   readonly #deps: SplitSendingDependencies
-  /** The endpoints that need not wait any more. */
+  /** The keys of the endpoints to which the ancestors have sent everything from before the split. */
   readonly #passed = new Set<string>()
 
   constructor(deps: SplitSendingDependencies) {
     this.#deps = deps
   }
 
-  /** The progress with which a new shard begins: all endpoints of its parent at the start of its first log. Null if there are none. */
+  /** The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no stored progress. */
   async initial(first: number): Promise<Taken | null> {
     const { shard, sent } = this.#deps
     const parent = await readSent(sent(parentOf(shard)))
@@ -57,7 +57,8 @@ export class SplitSending {
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
       const positions = parent?.endpoints.get(key)
-      // Positions before the parent's current log stand for times, and cannot be compared with the split's offset.
+      // Positions before the parent's current log may encode times (stored-records.ts), which cannot be compared with the split's offset.
+      // So the parent must also have reached its current log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
       if (parent === null || (positions !== undefined && neededBy(positions) < passed)) return false
     }

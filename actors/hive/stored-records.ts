@@ -15,18 +15,18 @@ import type { Offset } from '../../src/model/ids.ts'
 const seconds = 2 ** 30
 /** The start of 2020 in Unix seconds. Older samples count as this second. */
 const firstSecond = 1_577_836_800
-/** The time range of a shard's samples that is read at a time. */
+/** Samples are read from the storage in time ranges of this length. */
 const spanMs = 60_000
 /** The publisher of rebuilt records. It is based on a node number that no real node has. */
 const writer = 2 ** 20 * publisherEpochs
 
 export type StoredRecordsDependencies = Readonly<{
-  /** The time range of the samples after a record. */
+  /** The time range of the samples that the replica received after the record at this offset. */
   since: (offset: Offset) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
   /** The mapping from series refs to labels when the log before `begin` was lost. Spooled records still use these refs. */
   base: (begin: Offset) => Base | null
-  /** Older samples are dropped, as in a log. */
+  /** Samples that are more than this much older than the newest one are not sent. The backlog in a log has the same limit. */
   ageMsMax: number
 }>
 
@@ -40,9 +40,9 @@ function timeOf(offset: Offset): number {
 }
 
 /**
- * Yields records with the samples from offset `from` of a lost log on.
+ * Yields rebuilt records with the samples that a lost log had at offset `from` and later.
  * @param begin the first offset of the replacement log.
- * @param life must increase with each call, so that the reader discards the refs of earlier calls.
+ * @param life the epoch in the records' publisher id. It must increase with each call, so that the reader drops the refs of earlier calls.
  */
 export async function* storedRecords(
   { since, samples, base, ageMsMax }: StoredRecordsDependencies,
@@ -62,7 +62,7 @@ export async function* storedRecords(
   const record = (timeMs: number, offset = offsets + secondOf(timeMs)): SendableRecord => ({
     offset,
     publisher,
-    // Odd sequence numbers are reserved for the spooled duplicate of a record (hive-log.ts).
+    // Only even numbers are used, because the reader takes an odd one for the spooled duplicate of a record (hive-log.ts).
     sequence: (sequence += 2),
     bytes: builder.encode(timeMs),
     isRebuilt: true,

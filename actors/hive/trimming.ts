@@ -1,6 +1,6 @@
 // Trims the shard logs in NATS. Every node periodically publishes the first offset that it still needs of each shard. The first in-sync
 // node in the shard's table row trims up to the lowest offset of all in-sync and learning replicas, once each of them has published one.
-// No other node needs to take over while that one is down: its own replica holds the log back until the planner has replaced it.
+// No other node takes over while that one is down, because the log must be kept for its replica until the planner has replaced it.
 import { smallest } from '../../src/base/extremes.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'
@@ -10,7 +10,7 @@ import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 const subject = 'hive.needs'
 
-/** First offsets needed, by shard. */
+/** A node's message with the first offset that it still needs of each shard's log. */
 type Needs = Readonly<{ node: NodeId; needs: readonly (readonly [shard: ShardId, offset: Offset])[] }>
 
 export type TrimmingDependencies = Readonly<{
@@ -18,18 +18,18 @@ export type TrimmingDependencies = Readonly<{
   clock: Clock
   membership: Membership
   log: Pick<Log, 'trim' | 'first'>
-  /** The first offset that this node's replica needs; undefined if it has none, or does not know yet. */
+  /** The first offset that this node needs for its replica or for remote write; undefined if it has no replica, or does not know yet. */
   needed: (shard: ShardId) => Offset | undefined
 }>
 
-/** Returns a function that stops this. */
+/** Starts publishing offsets and trimming logs, and returns a function that stops both. */
 export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDependencies): () => void {
   const byNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
   const hear = ({ node, needs }: Needs): void => void byNode.set(node, new Map(needs))
   const unsubscribe = bus.subscribe(subject, ({ body }) => hear(body as Needs))
   const stop = every(clock, housekeepingEveryMs, () => {
     const { number, table, fence } = membership
-    // A superseded process does not know what its node needs now.
+    // A fenced process must not report offsets for its node, because a newer process of that node may need other records.
     if (fence !== null) return
     const needs = table.rows.flatMap((_, shard) => (needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const]))
     hear({ node: number, needs })

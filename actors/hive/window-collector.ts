@@ -22,7 +22,7 @@ export type WindowCollectorDependencies = Readonly<{
 
 /**
  * Writes the blocks to a directory, which is emptied first. Returns their relative paths; [] if the hive has no samples in this window.
- * @throws PromhiveError UNAVAILABLE if a shard is currently incomplete.
+ * @throws PromhiveError UNAVAILABLE if no live node has all samples of a shard, or if a node still has spooled records.
  */
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
