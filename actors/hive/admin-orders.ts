@@ -7,7 +7,8 @@ import { longDeadlineMs } from '../membership/timers.ts'
 import type { Peers } from './peers.ts'
 
 /**
- * Returns the responses by the nodes' names, and throws if a node fails. Only removing deleted samples needs unresponsive nodes too.
+ * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped, except by `cleanTombstones`, which must
+ * erase deleted samples from every disk. A snapshot or backup also fails if it may lack a shard.
  * @param only the name of the only node that gets the order.
  */
 export async function orderOthers(
@@ -23,10 +24,10 @@ export async function orderOthers(
   )
   const demandAllShards = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
-    // A shard that moves meanwhile may leave one node before its snapshot, and reach another after its snapshot
+    // A node must have the shard both before and after the order: a moving shard could be missing from the snapshots of both its nodes.
     const isKept = (node: number, shard: number): boolean =>
       recipients.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
-    // The series of a shard that has split off meanwhile were in the replicas of its ancestor
+    // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.
     const readyBefore = (shard: number): readonly number[] => before.rows[shardOfHash(shard, before.rows.length)]!.ready
     const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => isKept(node, i)))
     if (shard >= 0)

@@ -1,5 +1,5 @@
-// Asks for more shards when the hive has outgrown them. A split cannot be undone, so the cause must last, while all members are up: neither
-// a rolling replacement of nodes nor a burst of series is enough.
+// Asks for more shards when the hive has more nodes than shards, or a shard has too many series. A split cannot be undone, so the condition
+// must hold for a long time while all members are up. A rolling replacement of nodes or a burst of series therefore causes no split.
 import { wantedShards } from '../../cluster/placement/plan-splits.ts'
 import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -17,10 +17,10 @@ export type AutoSplitDependencies = Readonly<{
   logger: Logger
 }>
 
-/** One thread applies all samples of a shard. */
+/** A shard with more series is too large, because a single thread has to apply all its samples. */
 export const shardSeriesMax = 2_000_000
 export const outnumberedForMs = 30 * 60_000
-/** Longer than the hour for which a series counts after its last sample. */
+/** A series counts as active for an hour after its last sample, so this must be longer for a short burst to cause no split. */
 export const oversizedForMs = 3 * 3_600_000
 const pollEveryMs = 60_000
 
@@ -71,7 +71,7 @@ export class AutoSplit {
     return nowMs - this.#sinceMs[cause] >= forMs
   }
 
-  /** The size of the largest shard that this node leads. */
+  /** The highest number of active series among the shards that this node leads. */
   async #mostSeries(): Promise<number> {
     const { membership, activeSeries } = this.#deps
     let most = 0

@@ -1,6 +1,6 @@
 // Distributes the blocks that this node had before it joined an existing hive. Like foreign blocks, they contain series of all shards, so
-// every node needs them. This node asks each of the others to fetch them, and writes a marker file for each that has. When all have, it
-// removes the directory.
+// every node needs them. This node asks each of the others to fetch them, and writes the file `told-‹node›` when that node has done so.
+// When all nodes have the blocks, it removes the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { messageOf } from '../../src/base/errors.ts'
@@ -32,7 +32,7 @@ export type BroughtBlocksDependencies = Readonly<{
   onPlaced: () => Promise<void>
 }>
 
-/** Returns a function that stops this. */
+/** Starts the distribution if there are such blocks. Returns a function that stops it. */
 export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => void {
   const { peers, membership, disk, clock, logger, dataDirectory, give } = deps
   const directory = broughtDirectory(dataDirectory)

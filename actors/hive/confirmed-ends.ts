@@ -3,7 +3,7 @@
 // shard is tracked separately, because NATS may respond for one log and not for another.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
-/** `end` and `atMs`: the oldest confirmation that the replica has not reached yet. */
+/** `end` and `atMs` are the oldest confirmation that the replica has not reached yet. `end` is Infinity if there is none. */
 type Progress = { received: number; completeMs: number; end: Offset; atMs: number }
 
 export class ConfirmedEnds {
@@ -14,7 +14,7 @@ export class ConfirmedEnds {
     return (this.#shards[shard] ??= { received: 0, completeMs: -Infinity, end: Infinity, atMs: -Infinity })
   }
 
-  /** The log ended at `end` or earlier at the monotonic time `atMs`. */
+  /** Notes that the log had no record after `end` at the monotonic time `atMs`. */
   confirm(shard: ShardId, end: Offset, atMs: number): void {
     this.#firsts[shard] ??= end
     const progress = this.#of(shard)
@@ -22,7 +22,7 @@ export class ConfirmedEnds {
     else if (progress.end === Infinity) Object.assign(progress, { end, atMs })
   }
 
-  /** The replica has all records up to `offset`. */
+  /** Notes that the replica has received all records up to `offset`. */
   receive(shard: ShardId, offset: Offset): void {
     const progress = this.#of(shard)
     progress.received = offset
@@ -31,14 +31,14 @@ export class ConfirmedEnds {
     progress.end = Infinity
   }
 
-  /** The monotonic time until which the replica has all records; -Infinity if there is none since this start. */
+  /** The replica has all records that were written before this monotonic time. It is -Infinity until a confirmed end is reached. */
   completeMs(shard: ShardId): number {
     return this.#of(shard).completeMs
   }
 
   /**
-   * The first log end confirmed since this process started. It bounds what earlier runs wrote or acknowledged. Undefined until NATS
-   * responds.
+   * The first end of the log that NATS has confirmed since this process started; undefined until then. No record that an earlier run of
+   * this node wrote to the log or acknowledged has a higher offset.
    */
   firstEnd(shard: ShardId): number | undefined {
     return this.#firsts[shard]

@@ -1,5 +1,5 @@
-// Logs an error when the table shows that records were permanently lost together with a shard's log. Only the planner logs it, and only
-// when the number has stopped growing, so that it appears once per hive.
+// Logs an error when the table shows that records were permanently lost together with a shard's log. So that the error appears once per
+// hive, only the planner logs it, and only after no further loss has been recorded for `logAfterMs`.
 import type { Logger } from '../../src/base/logger.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import { goneOf } from '../../cluster/placement/later-logs.ts'
@@ -10,7 +10,7 @@ import { logAfterMs } from '../membership/timers.ts'
 
 export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
 
-/** Returns a function that stops this. */
+/** Starts watching the table. Returns a function that stops watching. */
 export function logDataLoss({ membership, clock, logger }: DataLossLoggerDependencies): () => void {
   const newestMs = (): number => goneOf(membership.table)?.toMs ?? 0
   let loggedMs = newestMs()

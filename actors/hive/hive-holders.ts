@@ -2,9 +2,9 @@
 // writer gets its ack and therefore has all acknowledged samples. Any other replica must first catch up to the end of the log.
 // A replica in this node's zone is worth that wait, because traffic between zones is slower and often charged for.
 //
-// If all in-sync replicas of a shard fail, it polls all nodes for their view of the hive and tries again. Now nodes that are partitioned
-// from NATS may respond too, if they have every record that any node knows of. Partial replicas are the last resort. Unreadable shards and
-// possibly missing samples are reported to the caller as gaps (actors/storage-shard/shared/gaps.ts).
+// If all in-sync replicas of a shard fail, it polls all nodes for their view of the hive and tries again. In that attempt, nodes that
+// are partitioned from NATS may respond too, if they have every record that any node knows of. Partial replicas are the last resort.
+// Unreadable shards and possibly missing samples are reported to the caller as gaps (actors/storage-shard/shared/gaps.ts).
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -30,15 +30,15 @@ export interface OwnReplicas {
   readonly quietMs: number
   /** Requests the end of a log to check whether NATS responds. Never rejects. */
   probe(): Promise<void>
-  /** The shards whose local replica has not received one of these spooled records. */
+  /** Returns the shards whose local replica has not received one of these spooled records. */
   lacks(spooled: readonly SpooledId[]): Promise<number[]>
   /** This node's view of some shards, with its table if that is newer than `revision`. */
   view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
 /**
- * `offsets`: what each shard must have applied. `isLookedUp`: first fetch the ends of the logs from NATS. `isPatient`: this is the last
- * attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond. `total`: the number of shards in the
- * caller's table, if the hive has split.
+ * `offsets`: the offset that each replica must have applied before it responds. `isLookedUp`: first fetch the ends of the logs from NATS.
+ * `isPatient`: this is the last attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond.
+ * `total`: the number of shards in the caller's table, if the hive has split.
  */
 export type ReadOptions = Readonly<{
   shards: readonly ShardId[]
@@ -51,16 +51,16 @@ export type ReadOptions = Readonly<{
 
 /** The delay before a failed shard is retried. Most broken connections are restored within it. */
 const againMs = 250
-/** The timeout for polling an unreachable node. It must exceed `replyMs`, for which that node waits for NATS. */
+/** The timeout for polling a node that was recently unreachable. It must exceed `replyMs`, the time that the node may wait for NATS. */
 const pollUnresponsiveMs = 1_300
 const probeMs = 500
 /**
- * How often the nodes of an unavailable shard are pinged, and how long a query waits for it. A ping to a dead host takes seconds to fail.
+ * The nodes of an unavailable shard are pinged at this interval. A query waits only briefly, because a dead host takes seconds to fail.
  */
 const pingEveryMs = 5_000
 const pingWaitMs = 250
 
-/** `isByZone`: the node was preferred for its zone to a better replica of some shard. */
+/** The shards to request from one node. `isByZone`: for some of them, the node was chosen only because it is in this node's zone. */
 type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean; isByZone?: boolean }
 /** The merged views of all nodes that responded to a poll. */
 type View = Readonly<{
@@ -78,7 +78,7 @@ type View = Readonly<{
   forgotten: ReadonlySet<number>
   /** By shard and node: wall time until which the replica had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /** Shards that may have records of which no responding node knows. */
+  /** Shards that may have records of which no responding node knows, because a node did not respond or a replica was recently removed. */
   outdated: ReadonlySet<number>
   /** By node: the shards whose replica lacks records that writers have spooled. */
   lacksSpooled: ReadonlyMap<number, readonly number[]>
@@ -98,7 +98,7 @@ export class HiveHolders implements SeriesHolders {
   readonly #polledMs = new Map<number, number>()
   /** Unavailable shards. Queries skip them until one of their nodes is alive again or responds to a ping. */
   readonly #lost = new Set<number>()
-  /** Zones are ignored for a while after a replica that was chosen for its zone has failed, as it does when NATS does not respond. */
+  /** Zones are ignored for a while after a replica chosen for its zone has failed. Such replicas fail whenever NATS does not respond. */
   #zonesIgnoredUntilMs = -Infinity
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -132,7 +132,7 @@ export class HiveHolders implements SeriesHolders {
     const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
     let open = this.#membership.table.rows.map((_, shard) => shard)
     let total = open.length
-    /** If shards have split, adds the children of those that are still to be read. A response from before the split covers both. */
+    /** Adds the children of unread shards that have split. A shard that was read before its split has already returned their series. */
     const followSplits = (): boolean => {
       const { length } = this.#membership.table.rows
       if (total === length) return false
@@ -152,7 +152,7 @@ export class HiveHolders implements SeriesHolders {
     if (this.#own.quietMs > partitionedMs && !this.#membership.isPartitioned) await this.#probe()
     let view: View | null = null
     while (open.length > 0) {
-      // A replica that has split refuses requests for its former series, so failures may be obsolete.
+      // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no longer apply.
       if (followSplits()) {
         failures.clear()
         view = null
@@ -176,7 +176,7 @@ export class HiveHolders implements SeriesHolders {
       outcomes.forEach((outcome, i) => {
         const { node, shards, isByZone = false } = shares[i]!
         if (outcome.status === 'fulfilled') {
-          // A new log may have started during the request. If that makes a shard unusable, query the others again without it.
+          // A new log may have started during the request. If a shard must now be skipped, request the rest of the share again.
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return appendAll(open, shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
@@ -191,7 +191,7 @@ export class HiveHolders implements SeriesHolders {
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
         if (isByZone) this.#zonesIgnoredUntilMs = this.#clock.monotonicMs() + absentPeerMs
-        // That node may still answer for the shards that it leads
+        // A reachable node that was chosen for its zone is not excluded, because it may still answer for the shards that it leads.
         if (!isByZone || 'node' in reason.detail) failures.set(node, reason.message)
         if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
         appendAll(open, shards)
@@ -199,13 +199,13 @@ export class HiveHolders implements SeriesHolders {
     }
     followSplits()
     if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
-    // The process that has replaced this one may have samples that no poll reveals, because it has the same node number.
+    // A newer process of this node may have samples that this one lacks. No poll reveals them, because both have the same node number.
     if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
   }
 
-  /** Whether another node may have a table with more shards. */
+  /** Whether a split is pending, so that another node may already have a table with more shards. */
   get #isSplitting(): boolean {
     return nextToSplit(this.#membership.table) !== null
   }
@@ -220,7 +220,7 @@ export class HiveHolders implements SeriesHolders {
     return this.#probing
   }
 
-  /** Adds a gap for samples that another node has yet to append to a shard's new log. @returns whether the query must skip the shard. */
+  /** Adds a gap for samples that other nodes have yet to append to a shard's new log. Returns whether the query must skip the shard. */
   #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
     if (untilMs <= gaps.startMs) return false
@@ -268,7 +268,7 @@ export class HiveHolders implements SeriesHolders {
     return (await Promise.all(Array.from(byNode, sendRequest))).flat()
   }
 
-  /** A node without heartbeats may still respond over HTTP, for example if it has moved to other NATS servers. */
+  /** Pings the nodes of unavailable shards. A node without heartbeats may still respond, for example if it uses other NATS servers now. */
   async #pingLost(): Promise<void> {
     const { rows } = this.#membership.table
     for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
@@ -393,7 +393,7 @@ export class HiveHolders implements SeriesHolders {
     }
   }
 
-  /** Finds the replicas that lack the newest spooled records. A node that restarted or was unreachable receives these hints late. */
+  /** Finds the replicas that lack the newest spooled records. A node that restarted or was unreachable gets the hinted records late. */
   async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
     const request = async (node: NodeId): Promise<[number, readonly number[]]> => {
@@ -407,7 +407,7 @@ export class HiveHolders implements SeriesHolders {
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }
 
-  /** Assigns shards to nodes. `without`: shards for which no node remains. */
+  /** Chooses a node for each shard. `without` lists the shards whose in-sync replicas have all failed. */
   #shares(
     shards: readonly ShardId[],
     failures: ReadonlyMap<number, string>,
@@ -452,7 +452,7 @@ export class HiveHolders implements SeriesHolders {
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
   }
 
-  /** The first live replica in this node's zone. None while the end of a log, which a follower needs, may be hard to look up. */
+  /** The first live replica in this node's zone. Returns none while NATS may be down, because only a leader can respond without NATS. */
   #inOwnZone(nodes: readonly NodeId[]): NodeId | undefined {
     const { table, number, isPartitioned } = this.#membership
     const zone = nodeOf(table, number)?.zone ?? ''
@@ -478,13 +478,14 @@ export class HiveHolders implements SeriesHolders {
     return known?.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
   }
 
-  /** Whether leadership may be about to move. A leader that was just partitioned would not notice, and would miss later writes. */
+  /** Whether the planner may soon change the leader. A leader that is partitioned just then would not notice, and miss later writes. */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!
     return learning.length > 0 || ready.length > replicas || nodes.find(({ number }) => number === node)?.state === 'draining'
   }
 
+  /** Whether the node has certainly led the shard for `settledMs`, so that it need not fetch the end of the log before it responds. */
   #isLeader(shard: ShardId, node: NodeId): boolean {
     const leader = this.#leaderOf(shard)
     if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false

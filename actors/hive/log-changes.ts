@@ -2,7 +2,7 @@
 // starts a new log and records it in the table. Replicas with exactly the same records switch to the new log. Any other replica appends the
 // samples that only it has to the new log, and is then replaced (shard-replicas.ts).
 //
-// A shard that a split has created starts the same way: its replicas end in the log of its parent, and one of them starts its first log.
+// The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one of them starts it.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -29,9 +29,9 @@ export type LogChangesDependencies = Readonly<{
   request: Peers['request']
   /** Writes this node's replica to its disk; false if this fails. */
   save: (shard: ShardId) => Promise<boolean>
-  /** The last offset that this node wrote, that a replica has applied and that this node cannot resend. */
+  /** The offset of this node's last acked record that it no longer keeps, and therefore cannot resend. */
   appliedTo: (shard: ShardId) => number
-  /** The last offset that this node wrote and that a replica has applied. */
+  /** The offset of this node's last record that a replica has acked. */
   ackedTo: (shard: ShardId) => Offset
   /** Time of the newest sample in this node's replica. */
   newestMs: (shard: ShardId) => Promise<number>
@@ -42,8 +42,8 @@ export type LogChangesDependencies = Readonly<{
   /** Called before the replica continues in the log that begins at `first`. */
   begins: (shard: ShardId, first: Offset) => Promise<void>
   /**
-   * The state of this node's replica of the shard's parent. `split`: it has split, and follows its log. `outdated`: it has split, and is
-   * being replaced or gone. Otherwise `waiting`.
+   * The state of this node's replica of the child's parent. `split`: it has split, and follows the current log. `outdated`: it is gone, or
+   * has split and is being replaced. `waiting`: it has yet to split or to follow the current log.
    */
   parentOf: (child: ShardId) => 'split' | 'outdated' | 'waiting'
   /** Called after the replica has switched to the new log. */
@@ -73,7 +73,7 @@ export class LogChanges {
     this.#deps = deps
   }
 
-  /** Resolves with the position where the replica continues, or null if it must be replaced or `isOver`. */
+  /** Resolves with the position where the replica continues. Null means that it must be replaced or that the recovery was cancelled. */
   async continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
@@ -91,25 +91,26 @@ export class LogChanges {
         if (!(thrown instanceof PromhiveError)) throw thrown
         logger.debug({ shard, why: messageOf(thrown) }, 'Cannot determine yet where a replica continues after the loss of its log')
       }
-      // Writes to a new shard wait for this replica.
+      // Poll more often while the table lacks the child of a split, because writes to it are waiting.
       await clock.sleep(shard >= membership.table.rows.length ? unlistedPollMs : pollEveryMs)
     }
     return null
   }
 
-  /** Adds a shard that this node's replica of its parent has created to the table, unless another node is better suited. */
+  /** Adds the child of a split to the table, if this node's replica of the parent is in-sync and has split, or is outdated. */
   async #addShard(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<void> {
     const { membership, clock, random, logger } = this.#deps
     const step = (table: ClusterTable): Partial<ClusterTable> | null => {
       const { rows, split } = table
       if (isOver()) return null
-      // NATS has lost the changes that led to this split, so they are repeated.
+      // The table does not know of this split, so NATS must have lost that change. Request the split again.
       if (shard > rows.length && (split?.to ?? 0) <= shard) return withWantedShards(table, firstModulusOf(shard))
       if (shard !== rows.length) return null
       const row = rows[parentOf(shard)]!
       const parent = this.#deps.parentOf(shard)
       const log = { first: nextLog(Math.max(replica.offset, logOf(row)), random.next()), splitMs: Math.max(0, Math.round(clock.nowMs())) }
-      // The parent has continued without this replica. No replica ends at base 0, so the child's log counts as lost, and is recovered.
+      // The parent has continued without this replica, so the true base is unknown. No replica ends at base 0, so the child's log will
+      // count as lost, and the usual recovery chooses a base.
       if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
       const isBase = parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
       return isBase ? withChild(table, { ...log, base: replica.offset }) : null
@@ -139,7 +140,7 @@ export class LogChanges {
     // Among the nodes with the most records, the first in the table starts the log.
     const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
     const isWaiting = (others.isUnresponsive && waitedMs < absentPeerMs) || (isBehind && waitedMs < takeOverMs)
-    // If no in-sync replica returns, an outdated replica is the best one left. A partial replica must not start a log: in-sync replicas
+    // If no in-sync replica responds for `lostMs`, another replica may start the log. But a partial replica must not: in-sync replicas
     // that return later would be dropped, and the older records that only they have would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
     const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
@@ -151,7 +152,7 @@ export class LogChanges {
     // that have yet to drop a replica.
     const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const replicas = [...row.ready, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
-    // So may writers, if the replicas crashed before they had all acked records on their disks.
+    // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
     const writers = [...others.acked].flatMap(([node, offset]) => (offset > replica.offset ? [node] : []))
     const nodes = [...new Set([...replicas, ...writers])]
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
@@ -162,7 +163,7 @@ export class LogChanges {
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
     })
     logger.warn({ shard, behind: replica.offset }, 'NATS has lost the log of a shard: a new one begins after the records of this node')
-    // Queries cannot read the shard until a replica follows the new log, so this one does not wait for its next poll.
+    // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its next poll.
     const changed = membership.table.rows[shard]!
     const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
     return mayBegin ? this.#begin(shard, logOf(changed), isOver) : undefined
@@ -180,7 +181,7 @@ export class LogChanges {
 
   /**
    * Determines which records are permanently lost, by comparing the replica with the last applied offset that each live writer knows.
-   * @param base the offset that the current log continues from, which bounds the loss; 0 if that log itself is lost.
+   * @param base if the current log still exists, the offset that it continues from, which is then used instead; otherwise 0.
    */
   async #gone(shard: ShardId, row: TableRow, offset: Offset, others: Others, base: Offset): Promise<GoneRecords | undefined> {
     const { clock, appliedTo, newestMs, isTorn } = this.#deps
@@ -192,8 +193,8 @@ export class LogChanges {
 
   /**
    * Whether this replica may begin to follow a new log, and create its stream if that is missing. NATS may have lost the stream after
-   * another replica had read from it. A second one would have other records at the same offsets, which that replica would skip. So only an
-   * in-sync replica creates it, and only if all others confirm that they have not read from it.
+   * another replica had read from it. A second stream would have other records at the same offsets, which that replica would skip. So only
+   * an in-sync replica creates it, and only if all other in-sync replicas confirm that they have not read from it.
    */
   async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
@@ -204,7 +205,7 @@ export class LogChanges {
     const { positions, isUnresponsive } = await this.#others(shard, row, row.ready)
     const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
     if (followers.length > 0) return this.#isThere(shard, first, followers)
-    // Old responses may be outdated, and a partitioned node may be connected to other NATS servers than its peers.
+    // After a slow poll, a replica may have read from the stream since it responded. A partitioned node may be on other NATS servers.
     return !isUnresponsive && clock.monotonicMs() - startMs <= replyMs && !membership.isPartitioned
   }
 
@@ -218,8 +219,8 @@ export class LogChanges {
   }
 
   /**
-   * Polls the other nodes. `positions` has their in-sync replicas; `offsets`, by node, also has partial and unassigned ones; `applied` has
-   * the result of each one's `appliedTo`, and `acked` that of `ackedTo`, also for this node.
+   * Polls the other nodes. `positions` has their in-sync replicas, and `offsets` the last offset of any kind of replica. `applied` has
+   * their `appliedTo`, and `acked` their `ackedTo` and this node's. `isUnresponsive` is set if an in-sync replica's position is unknown.
    */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
     const { membership, request } = this.#deps

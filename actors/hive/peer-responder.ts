@@ -47,7 +47,7 @@ const askable = new Map<string, Operation<unknown, unknown>>(
     operations.scopedCardinality, operations.queriedMetrics,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
-/** After this wait for memory, the other node releases what it holds for the query meanwhile, and tries again. */
+/** How long an operation waits for memory. The requesting node then releases its own memory for the query, and runs it again. */
 const memoryWaitMs = 15_000
 /** Smaller responses are sent at once, and need not keep their memory reserved. */
 const heldBytesMin = 1 << 20
@@ -62,13 +62,13 @@ export class PeerResponder {
     this.#deps = deps
     this.#startMs = deps.clock.monotonicMs()
     deps.disk.remove(this.#root)
-    // The hard links of transfers that their receivers have abandoned would keep deleted blocks on the disk.
+    // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
     this.stop = every(deps.clock, abandonedMs, () => {
       for (const [transferId, { usedMs }] of this.#given) if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
     })
   }
 
-  /** Lets other nodes read these files, for as long as the directory exists. */
+  /** Lets other nodes read these files. Unlike other transfers, this one never expires: the caller removes the directory. */
   give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
     this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
   }
@@ -112,7 +112,7 @@ export class PeerResponder {
     }
   }
 
-  /** Runs an operation within this node's memory for queries. @param signal must also fire when the response has been sent. */
+  /** Runs an operation within this node's query memory. `signal` must also fire once the response is sent, to release that memory. */
   #runOperation(request: Extract<PeerRequest, { kind: 'ask' }>, signal: Cancellation): Promise<unknown> {
     const { own, workers, clock } = this.#deps
     const operation = askable.get(request.operation)
@@ -128,7 +128,7 @@ export class PeerResponder {
     }
     return workers.queryMemory.run(demand, async (reservation) => {
       const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
-      // For the responses, their message, and the smaller buffers that it outgrows
+      // Reserve memory for the responses, for the encoded message, and for the smaller buffers that are discarded while it grows.
       const bytes = copiedBytes(responses)
       reservation.reserve(3 * bytes)
       if (bytes > heldBytesMin && !signal.aborted) signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
@@ -143,7 +143,7 @@ export class PeerResponder {
     return { ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory }))), until }
   }
 
-  /** Writes all samples of some shards in a window as blocks. */
+  /** Writes the samples of some shards in a time window as blocks, for upload. Fails while this node has spooled records. */
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)

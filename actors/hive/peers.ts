@@ -30,7 +30,7 @@ export class Peers {
   readonly #membership: Membership
   readonly #http: Http
   readonly #clock: Clock
-  /** By certificate of the other node. The table has each node's certificate, so that nodes need no certificate authority. */
+  /** One client for each certificate of another node. The table lists these certificates, so nodes need no certificate authority. */
   readonly #clients = new Map<string | undefined, HttpClient>()
 
   constructor(http: Http, membership: Membership, clock: Clock) {
@@ -91,7 +91,7 @@ export class Peers {
     if (response.status === 200) return decodePeerMessage(response.body)
     if (response.status === 500) {
       const failure = decodeFailure(response.body)
-      // The query releases its memory here before it tries again, because the other node's queries may be waiting for just that
+      // Release the query's memory here and run it again. Otherwise queries on two nodes could each wait for memory that the other holds.
       if (failure.detail['isWaitingForMemory'] === true) reservation?.restart()
       throw failure
     }
@@ -142,8 +142,8 @@ export class Peers {
 }
 
 /**
- * Memory for each byte of a response: the body, the smaller buffers that it has outgrown, and what is decoded from it. That is much more
- * for an object per series than for columns.
+ * The bytes of memory to reserve for each byte of a response. They cover the body, the smaller buffers that are discarded while it grows,
+ * and the decoded value, which is much larger if it has an object for each series instead of columns.
  */
 function expansionOf(request: PeerRequest): number {
   if (request.kind !== 'ask') return 3

@@ -17,7 +17,7 @@ const deadlineMs = 30_000
 
 export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
-  /** When the bytes fetched so far would have arrived at the permitted rate. */
+  /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
   /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
@@ -54,7 +54,7 @@ export class ReplicaFetcher {
       makeDurableDirectory(disk, `${directory}/shard/chunks`)
       makeDurableDirectory(disk, `${directory}/blocks`)
       const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
-      // An earlier attempt may have fetched blocks that are gone since. An empty directory would later pass for such a block.
+      // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it were a block.
       for (const block of disk.list(`${directory}/blocks`))
         if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
@@ -88,12 +88,12 @@ export class ReplicaFetcher {
         disk.syncDirectory(folder)
       }
     } catch (thrown) {
-      // The block is not here, or has just been removed. What is missing is fetched.
+      // The block is not here, or has just been removed. The caller downloads the files that were not linked.
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
   }
 
-  /** Fetches files from another node into a separate directory. */
+  /** Downloads the files of a transfer that the caller has started into `directory`, and leaves them there. */
   async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
     for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
   }
@@ -154,7 +154,7 @@ export class ReplicaFetcher {
     if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
   }
 
-  /** Removes files that an earlier replica of a shard may have left. */
+  /** Removes the files that an earlier replica of a shard may have left, including its blocks. */
   clear(shard: ShardId): void {
     removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard)
   }

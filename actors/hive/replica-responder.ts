@@ -32,7 +32,7 @@ export type ReplicaResponderDependencies = Readonly<{
 /** How long a query waits for earlier writes to be applied. */
 const appliedWaitMs = 2_000
 const patientWaitMs = 10_000
-/** A replica that lacks more records than this is still catching up. */
+/** A replica that is more records than this behind the known end of its log must first catch up, except in the last attempt. */
 const behindMax = 20
 const appliedPollMs = 5
 
@@ -101,7 +101,7 @@ export class ReplicaResponder implements OwnReplicas {
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
-    // The caller learns of the split from the table, and then asks for the child too.
+    // If a shard has split, the caller assumed the wrong series for it. It learns of the split from the table, and asks for both halves.
     const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
     if (split !== undefined) {
       await this.#waitWhile(isSplitting, waitMs)
@@ -152,13 +152,15 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /**
-   * Whether the replica may lack records that another node acknowledged as interim leader. This holds until NATS confirms the end of this
-   * shard's log, because after a partition some logs recover long before others. `isPartitioned` is not enough: a node that is partitioned
-   * together with its NATS server still receives its own heartbeats.
+   * Whether the replica may lack records that another node acknowledged while it led the shard instead of this one. This holds until the
+   * replica has reached an end of the log that NATS confirmed at least `settledMs` after that time. Each shard is checked separately,
+   * because after a partition some logs recover long before others. `isPartitioned` is not enough: a node that is partitioned together
+   * with its NATS server still receives its own heartbeats.
    */
   #mayLack(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // Only a gap in both log responses and heartbeats suggests a partition. The first alone means few writes, the second a peer's outage.
+    // Another node may have led until its last claim, or until the last partition. A partition interrupts both the responses from NATS and
+    // the heartbeats. A pause in the responses alone means that there were few writes, and one in the heartbeats that a peer was down.
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
@@ -182,7 +184,7 @@ export class ReplicaResponder implements OwnReplicas {
           shard,
         })
       await clock.sleep(appliedPollMs)
-      // Records that arrived meanwhile would otherwise wait to be applied in a batch.
+      // Pass newly received records to the worker now. Otherwise they would be held back to be applied in a batch.
       workers.sendDeferred([shard])
     }
   }
