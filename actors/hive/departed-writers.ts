@@ -13,7 +13,7 @@ export type DepartedWritersDependencies = Readonly<{ membership: Membership; log
 
 const downMsMin = 6 * 3_600_000
 
-/** Returns a function that stops this. */
+/** Checks periodically for departed nodes. Returns a function that stops the checks. */
 export function releaseDepartedWriters(deps: DepartedWritersDependencies): () => void {
   const { membership, clock } = deps
   const done = new Set<NodeId>()
@@ -21,7 +21,7 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
     for (const { number, state } of membership.table.nodes) {
       if (state !== 'left' || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
       else if (isPlanner(membership) && !done.has(number)) {
-        // An epoch is a start time in seconds, so this one lies after the node's last start and before its next one.
+        // An epoch is a start time in seconds. A time in the middle of the six hours is after the node's last start and before its next.
         const epoch = Math.floor((clock.nowMs() - downMsMin / 2) / 1000)
         if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
       }
@@ -30,7 +30,7 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
   return every(clock, abandonedMs, () => void poll())
 }
 
-/** Appends an empty record of a publisher to each shard, which ends the earlier epochs of its node. Returns whether all have taken it. */
+/** Appends an empty record as `publisher` to each shard, which supersedes its node's earlier epochs. Returns whether NATS accepted all. */
 export async function supersede(publisher: number, { membership, log, clock }: DepartedWritersDependencies): Promise<boolean> {
   const empty = new WriteBatchBuilder().encode(clock.nowMs())
   const outcomes = await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher, sequence: 1 })))

@@ -1,6 +1,6 @@
 // What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist nowhere else.
 //
-//   superseded   Replicas refuse its records, so it resends the unapplied ones under a publisher id that belongs to no node.
+//   superseded   Replicas refuse its records, so it resends its unacked ones under an alias: a publisher id that belongs to no node.
 //   displaced    Its hive is dissolving, so it seals its replicas and its unapplied records as blocks, and brings these to the older hive.
 //
 // The nodes of a displaced hive need not agree on anything. Each record is either still with its writer, or was acked by a replica that
@@ -36,13 +36,13 @@ export type FencedExitDependencies = Readonly<{
   dataDirectory: string
 }>
 
-/** Aliases have a random node number from here up to twice as much, which no real node reaches. */
+/** The node number of an alias is random, between this value and twice this value. No real node has such a high number. */
 const aliasNodes = 2 ** 19
 
 /** Waits until this process is fenced, saves its samples, and resolves when it may exit. */
 export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
   const { membership, appender } = deps
-  // The appender is fenced synchronously, so that no append succeeds after the membership has noticed.
+  // The appender is fenced inside the change handler, so that no append can succeed once this process knows that it is fenced.
   const kind = await new Promise<Fence>((resolve) => {
     const check = (): void => {
       if (membership.fence === null) return
@@ -60,7 +60,7 @@ export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
 async function resendRecords({ membership, appender, hiveLog, log, clock, random }: FencedExitDependencies): Promise<void> {
   const alias = (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
   await hiveLog.resendAs(alias)
-  // This process gets no acks, so only the table can tell it that a shard split before its records, and that the child needs them too.
+  // If a shard has split, its child needs these records too. This process gets no acks, so it can learn of a split only from the table.
   const knowsAllShards = async (): Promise<boolean> => {
     const { shards } = appender
     return (await membership.refresh().then(() => true, () => false)) && shards === appender.shards && nextToSplit(membership.table) === null // prettier-ignore
@@ -78,7 +78,7 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   const { membership, appender, workers, hiveLog, clock, logger } = deps
   const write = async (directory: string): Promise<void> => {
     const shards = [...membership.table.rows.keys()]
-    // A replica has no position while it replays the records on its disk.
+    // Wait until the replicas have replayed the records on their disk, so that the blocks include them. Until then, they have no position.
     while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
     for (const shard of shards)
       await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })

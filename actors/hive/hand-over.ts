@@ -1,5 +1,6 @@
-// Rescues the samples of a replica that has diverged from its shard's current log. The samples that it received after the point of
-// divergence are read from storage and appended to the current log, so that all replicas get them. Duplicates have no effect.
+// Rescues the samples of a replica that has diverged from its shard's current log, by appending them to that log for all replicas.
+// The storage does not know which record a sample came from. So all samples are appended from the time of the oldest one that arrived
+// after the divergence, including those that the other replicas already have. Duplicates have no effect.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../src/model/appender.ts'
 import { labelsKey } from '../../src/model/labels.ts'
@@ -11,7 +12,7 @@ import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type HandOverDependencies = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
 
-/** The time range that is read at a time, for all series of a shard. */
+/** The length of the time range that one request reads. It limits memory, because a request reads all series of the shard. */
 const spanMs = 60_000
 const samplesPerBatch = 5_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]

@@ -1,7 +1,8 @@
-// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to every replica of their
-// shard, as hints that queries can see. Each node gets them in order, with one request in flight at a time.
+// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the in-sync and partial
+// replicas of their shard, as hinted records that queries can see. Each node gets them in order, with one request in flight at a time.
 //
-// Hints are held in memory only. So each request names the last record sent before, and a node that lacks it gets all records again.
+// A node holds hints in memory only, and loses them when it restarts. So each request names the last record that was delivered for each
+// shard, and a node that lacks it gets all unapplied records of that shard again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { HintRequest, SpooledId, PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
@@ -44,7 +45,7 @@ export class HintSender {
     this.#poll()
   }
 
-  /** Resolves when queries see all spooled records of the shard, or after `replyMs`. */
+  /** Sends a shard's spooled records to its replicas. Waits at most `replyMs`, and not for nodes that are down or failed the last time. */
   async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
     const deliveries = this.#holders(shard).flatMap((node) => {
@@ -119,7 +120,7 @@ export class HintSender {
     recipient.isSending = false
   }
 
-  /** Sends one request. @returns whether another one is needed. */
+  /** Sends a node one request with records that it does not have yet. Returns whether another request should follow at once. */
   async #sendSome(node: NodeId, delivered: Map<number, Delivered>): Promise<boolean> {
     const { spool, workers, peers, membership } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
@@ -143,7 +144,7 @@ export class HintSender {
     const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
     const lacking = ((await response) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
-    // A node that rejects even the first record has no replica yet. The next poll tries it again.
+    // Start over for shards whose hints the node has lost. If none had been delivered, it has no replica yet, and the next poll retries.
     const rewound = lacking.filter((shard) => delivered.delete(shard))
     return rewound.length > 0 || (bytes > requestBytesMax && !lacking.includes(records.at(-1)!.shard))
   }

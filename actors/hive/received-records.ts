@@ -18,7 +18,7 @@ import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
-/** How long a record may wait in memory before it is written. Its writer keeps it for longer than that (hive-log.ts). */
+/** How long a record may wait in memory before it is written. Meanwhile its writer can resend it (recent-records.ts). */
 export const writeEveryMs = 100
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
@@ -26,7 +26,7 @@ const magic = 0x52524850
 const version = 1
 const partHeadBytes = 8
 const entryHeadBytes = 32
-/** Size at which a new file begins, because files are only removed as a whole. */
+/** A new file begins at this size. Only whole files are removed, so smaller ones free their space sooner. */
 const fileBytesDefault = 16 << 20
 /**
  * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new ones are not stored.
@@ -35,7 +35,7 @@ const waitingBytes = 1 << 20
 const waitingBytesMax = 64 << 20
 
 type Entry = LogRecord & Readonly<{ shard: ShardId }>
-/** `lasts`: by shard, the file's highest offset, unless a snapshot covers it. */
+/** A file on disk. `lasts` has the offset of each shard's last record in it, until a snapshot covers that record. */
 type Written = { readonly path: string; readonly lasts: Map<number, number> }
 type Open = { readonly file: DiskFile; size: number; readonly written: Written }
 
@@ -43,7 +43,7 @@ export class ReceivedRecords {
   readonly #deps: ReceivedRecordsDependencies
   /** The oldest first. */
   readonly #files: Written[] = []
-  /** By shard: offset of the last record received, also before this start. */
+  /** By shard: the offset of the last record received. At a start, it is read from the files. */
   readonly #lasts = new Map<number, number>()
   /** By shard: the last offset that a snapshot covers. */
   readonly #saved = new Map<number, number>()
@@ -106,7 +106,7 @@ export class ReceivedRecords {
     })
   }
 
-  /** Does the same as `write` a moment later, so that many callers can share one write. */
+  /** Calls `write` after a short delay, so that many callers can share one write. */
   writeSoon(): Promise<void> {
     return (this.#soon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
       this.#soon = null
@@ -114,7 +114,7 @@ export class ReceivedRecords {
     }))
   }
 
-  /** Resolves when all received records are on the disk, or cannot be written. */
+  /** Resolves when the records that `take` has accepted so far are on disk, or the write has failed. */
   write(): Promise<void> {
     return (this.#writing = this.#writing.then(() => this.#write()))
   }
@@ -201,14 +201,14 @@ export class ReceivedRecords {
     this.#lasts.delete(shard)
   }
 
-  /** The records from `from` on, as far as they follow each other without a gap. */
+  /** Yields a shard's records, starting at the offset `from`. Stops at the first offset that is missing. */
   async *read(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     if ((this.#lasts.get(shard) ?? 0) < from) return
     await this.write()
     let next = from
     for (const { path, lasts } of this.#files.slice()) {
       if ((lasts.get(shard) ?? 0) < next) continue
-      // All shards read at the same time, so none may keep the whole file while it yields.
+      // At a start, all shards read at once. Each copies only its own records, so that it does not hold the whole file while it yields.
       const records: LogRecord[] = []
       this.#forEachEntry(path, ({ shard: its, ...record }) => {
         if (its === shard && record.offset === next + records.length) records.push({ ...record, bytes: record.bytes.slice() })
@@ -218,11 +218,11 @@ export class ReceivedRecords {
     }
   }
 
-  /** The bytes of an entry are valid only during its call. */
+  /** Calls `visit` for each entry of a file. `visit` must copy the bytes that it keeps, because the file's memory is freed afterwards. */
   #forEachEntry(path: string, visit: (entry: Entry) => void): void {
     const file = this.#deps.disk.read(path)
     for (const entry of entriesOf(file)) visit(entry)
-    // A small file may share its memory with other buffers.
+    // A small file may share its buffer with other data, and must not be freed then.
     if (file.byteLength === file.buffer.byteLength) freeColumn(file)
   }
 

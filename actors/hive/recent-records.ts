@@ -6,12 +6,12 @@ import type { Offset } from '../../src/model/ids.ts'
 import { recentMs } from '../membership/timers.ts'
 import type { HintedRecord, RecordId } from '../storage-shard/shared/operations.ts'
 
-/** A sent record that is kept for resending. `offset` is Infinity if NATS has lost it. */
+/** A sent record that is kept for resending. `offset` is its offset in the log, or Infinity if it must be sent again. */
 export type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: number }>
 
 export class RecentRecords {
   #kept: SentRecord[] = []
-  /** Records of a lost log that the new one does not have yet, oldest first. */
+  /** Records that must be resent, because they were in a lost log and the new one has not accepted them yet. The oldest is first. */
   #due: SentRecord[] = []
   /** The offset of the last record that was discarded; 0 if none. */
   discardedTo: Offset = 0
@@ -20,20 +20,20 @@ export class RecentRecords {
     return this.#kept[0] ?? this.#due[0]
   }
 
-  /** Keeps records for `recentMs`, and discards older ones. */
+  /** Adds records, and discards those that were sent more than `recentMs` ago. */
   add(records: readonly SentRecord[], nowMs: number): void {
     appendAll(this.#kept, records)
     while (this.#kept.length > 0 && this.#kept[0]!.sentMs < nowMs - recentMs) this.discardedTo = this.#kept.shift()!.offset
   }
 
-  /** Called when a new log has replaced the lost one. Returns the records that have become due. */
+  /** Called when a new log has replaced the lost one. Marks the kept records for resending, and returns those that were not marked yet. */
   lose(): SentRecord[] {
     const lost = this.#kept.splice(0)
     this.#due = [...lost, ...this.#due]
     return lost
   }
 
-  /** The next due record that must be sent before the given one. */
+  /** The oldest record that must be resent, if it has the same publisher as the given record and must precede it. */
   dueBefore({ publisher, sequence }: RecordId): SentRecord | undefined {
     const first = this.#due[0]
     return first?.record.publisher === publisher && first.record.sequence < sequence ? first : undefined
@@ -45,7 +45,7 @@ export class RecentRecords {
     if (first?.publisher === publisher && first.sequence === sequence) this.#due.shift()
   }
 
-  /** For the child of a shard that has split. */
+  /** Makes a copy for the child of a shard that has split, because the records also have the child's series. */
   clone(): RecentRecords {
     const copy = new RecentRecords()
     copy.#kept = this.#kept.slice()

@@ -1,7 +1,8 @@
 // Turns all samples of a data directory into blocks that another hive can take. A node does this when it joins a hive with data of its
 // own, whether it ran alone before or was a member of a displaced hive. Each step can be repeated after a crash:
 //
-//   seal: write promhive/sealed.tmp ─▶ rename to promhive/sealed ─▶ startOver: remove all else ─▶ rename to promhive/brought
+//   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
+//   startOver   removes the old blocks and everything else in promhive/, and renames promhive/sealed to promhive/brought
 //
 // The node then joins like a new one, and brought-blocks.ts distributes the blocks.
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
@@ -25,7 +26,7 @@ export async function seal({ disk, random, dataDirectory }: SealDependencies, wr
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
-  // The snapshot has only the blocks that this node manages, which leaves out foreign ones and those still to be distributed.
+  // `write` covers only the blocks that the storage has open. Add any foreign blocks that it left out, and those still to be distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
@@ -34,7 +35,7 @@ export async function seal({ disk, random, dataDirectory }: SealDependencies, wr
   disk.syncDirectory(`${dataDirectory}/promhive`)
 }
 
-/** False also if the block is damaged, because it is not served then. */
+/** Whether a block belongs to no single shard. A block whose meta.json cannot be read does not count, because it cannot be queried. */
 function isForeign(disk: Disk, block: string): boolean {
   try {
     return readMeta(disk, block).shard === null
@@ -43,7 +44,7 @@ function isForeign(disk: Disk, block: string): boolean {
   }
 }
 
-/** If the samples are sealed, empties the data directory except for the sealed blocks. The storage must be closed. */
+/** If the samples are sealed, removes all other blocks and the rest of promhive/. The storage must be closed. */
 export function startOver(disk: Disk, dataDirectory: string): void {
   const own = `${dataDirectory}/promhive`
   const sealed = sealedDirectory(dataDirectory)

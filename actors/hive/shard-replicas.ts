@@ -40,7 +40,7 @@ export type ShardReplicasDependencies = Readonly<{
 
 type Replica = {
   readonly life: LifeCycle<typeof replicaMachine>
-  /** Counts attempts to create or drop the replica, so that a query can detect one that overlapped with it. */
+  /** Counts attempts to create, replace or drop the replica, so that a query can detect that one began while it was reading. */
   moves: number
   isOutdated: boolean
   /** A table update by `#report` is in progress. */
@@ -115,7 +115,7 @@ export class ShardReplicas {
     return row !== undefined && position !== null && !this.#of(shard).isOutdated && endsAtBase(row, position)
   }
 
-  /** See LogChangesDependencies. */
+  /** The state of this node's replica of the child's parent. `LogChangesDependencies.parentOf` in log-changes.ts explains the values. */
   parentOf(child: ShardId): 'split' | 'outdated' | 'waiting' {
     const { workers } = this.#deps
     const parent = parentOf(child)
@@ -139,8 +139,8 @@ export class ShardReplicas {
     const { membership } = this.#deps
     const { number } = membership
     if (ready.includes(number)) return 'ready'
-    // A node with both roles builds the partial replica first, because an in-sync one needs a live source. But it does not give up an old
-    // replica for that, which may be the best one left.
+    // A node that is listed both as a learner and for a partial replica builds the partial one first, because a learner needs a live node
+    // to copy from. But it does not give up an outdated replica or one of a former log for that, because it may be the best one left.
     if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
     if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
@@ -158,8 +158,8 @@ export class ShardReplicas {
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
       if (this.#waitsForSplit(shard)) return
-      // A diverged replica follows the current log but has older samples that the others lack. If two have diverged, the node with the
-      // higher number replaces its replica first, so that the other remains as a source.
+      // A diverged replica follows the current log, but has older samples that the others lack. It is replaced only if there is another
+      // replica to copy from. If two have diverged, the node with the higher number goes first, so that the other's replica remains.
       const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
       const isSource = (node: NodeId): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
       if (isDiverged && row.ready.some(isSource)) this.#of(shard).isOutdated = true
@@ -168,7 +168,7 @@ export class ShardReplicas {
       if (this.isMoving(shard)) return
       const { life } = this.#of(shard)
       const role = this.#roleIn(row, held)
-      // In a large hive, this is true of most shards.
+      // In a large hive, a node has nothing to do with most shards, so skip the work below for these.
       if (role === 'none' && held === 'nothing') return
       const moving = this.#replicas.filter((other) => other.life.hasTag('moving')).length
       const isNew = role === 'learning' && held === 'nothing'
@@ -177,7 +177,7 @@ export class ShardReplicas {
     })
   }
 
-  /** A replica that a split will create must not be copied. One that has split must stay until the table lists its child. */
+  /** Whether work must wait: a replica that a split will create is not copied, and one that has split stays until its child is listed. */
   #waitsForSplit(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
@@ -198,7 +198,7 @@ export class ShardReplicas {
         await clock.sleep(slowRetryMs)
       })
       .finally(() => {
-        // `yielding` can be superseded by other work, which then owns the state.
+        // Other work can interrupt `yielding`. That work then sends `done` itself.
         if (replica.life.state !== state) return
         if (!workers.holds(shard)) replica.isOutdated = false
         replica.life.send({ type: 'done' })
@@ -302,9 +302,10 @@ export class ShardReplicas {
       await made.release()
       until = made.until
     } else await this.#catchUp(shard)
-    // The log may have been replaced meanwhile. Such a replica must not be promoted.
+    // If the log was replaced or the shard has split meanwhile, this replica must not become an in-sync one.
     if (!this.isInUse(shard) || replica.isOutdated) return
-    // NATS may have lost records that the source has only in memory. A replica without them must never replace the source's.
+    // NATS may have lost records that the source node has only in memory, and that its files lack. A replica without them must not be
+    // promoted, because the source could then drop its own.
     if (workers.receivedTo(shard) < until) {
       await this.#drop(shard, true)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })

@@ -1,6 +1,6 @@
-// Copies a writer's spooled records to the children of their shards. A record that was made before a split has series of both, and the
-// parent ignores the child's. Each copy is complete before the child gets a newer record, which would make its replicas drop older ones.
-// After a restart, the records are copied again; replicas drop duplicates.
+// Copies a writer's spooled records to the children of their shards. A record that was made before a split has series of both parent and
+// child, and the parent ignores the child's. The child gets no newer record until all are copied, because its replicas would then drop the
+// older ones as duplicates. After a restart, the records are copied again, and replicas drop those that they already have.
 import { modulusOfRecord } from '../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -22,7 +22,7 @@ export type SpoolSplitDependencies = Readonly<{
 
 export class SpoolSplit {
   readonly #deps: SpoolSplitDependencies
-  /** A child must have its records before it passes them on to its own children. */
+  /** Runs one copy at a time, because a child must have its parent's records before they are copied to its own children. */
   readonly #copies = new Serial()
   readonly #pending = new Map<ShardId, Promise<void>>()
   #isDiskFull = false
@@ -41,7 +41,7 @@ export class SpoolSplit {
     return !this.#pending.has(child)
   }
 
-  /** Never rejects. @param later the parent's records that are not in its spool. */
+  /** Copies the parent's unapplied spooled records, and then `later`: its unacked records that are not in its spool. Never rejects. */
   copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
     const copied = this.#copies
       .run(() => this.#copy(parent, child, later))

@@ -1,8 +1,10 @@
 // Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. A lost response or a restart may send
-// a record twice; shards drop duplicates. A record stays until replicas have applied it and had time to write it to their disks,
-// because NATS may lose records that it has accepted.
+// a record twice; shards drop duplicates. NATS may lose records that it has accepted, so a record stays until replicas have applied it and
+// had time to write it to their disks. Only `close` removes applied records without that wait.
 //
-//   spool   trimmed │ applied │ accepted by NATS │ to be sent │
+// The spool numbers its records by offsets of its own, which differ from those of the shared log in NATS. From oldest to newest, they are:
+//
+//   removed (up to `trimmed`) │ acked (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -26,7 +28,7 @@ export type SpoolDependencies = Readonly<{
   logger: Logger
 }>
 
-/** How late spooled samples may reach their shard. If NATS is down for longer, samples are lost. */
+/** How late spooled samples may reach their shard. Later ones may be rejected as too old. */
 const lateWindowMs = 7 * 86_400_000
 
 /** One shard's position in the spool. */
@@ -40,9 +42,9 @@ type ShardPosition = {
   coming: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
   taken: { spoolOffset: number; offset: Offset }[]
-  /** Incremented when the shared log is replaced and sending starts over. */
+  /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
   turn: number
-  /** The last record whose writer was notified that it is spooled. */
+  /** The id of the last record for which `keep` or `keepCopy` has succeeded. At a start, it is that of the last record on disk. */
   newest: Promise<RecordId | null>
 }
 
@@ -82,7 +84,7 @@ export class Spool {
     return this.#positions[shard]!
   }
 
-  /** Whether spooled records of a shard are still to be sent: newer ones must follow them. */
+  /** Whether spooled records of a shard are still to be sent. Newer records must then be spooled too, so that they stay in order. */
   holds(shard: ShardId): boolean {
     return this.#of(shard).coming > 0 || this.#waits(shard)
   }
@@ -96,7 +98,7 @@ export class Spool {
     return this.#of(shard).applied === this.#deps.log.end(shard)
   }
 
-  /** Whether no spooled record of a shard can be sent again. */
+  /** Whether all spooled records of a shard have been removed, so that none can be sent again. */
   isTrimmed(shard: ShardId): boolean {
     return this.#of(shard).trimmed === this.#deps.log.end(shard)
   }
@@ -139,7 +141,7 @@ export class Spool {
     return outcome
   }
 
-  /** Spools a record that another shard has spooled too. The size limit does not apply, because that one cannot shrink before. */
+  /** Spools a parent's record for its child. The size limit does not apply, because the parent's spool cannot shrink until this is done. */
   async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
     const position = this.#of(shard)
     const record = bytes.slice()
@@ -156,7 +158,7 @@ export class Spool {
     return this.#deps.show(shard)
   }
 
-  /** The last spooled record that was confirmed to its writer; null if replicas have applied all. */
+  /** The id of the newest spooled record, by which a query checks that it sees all hinted records; null if replicas have applied all. */
   async newest(shard: ShardId): Promise<RecordId | null> {
     return this.isSettled(shard) ? null : this.#of(shard).newest
   }
@@ -187,13 +189,13 @@ export class Spool {
       .catch((thrown: unknown) => logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records'))
   }
 
-  /** Called when NATS has lost a shard's log, before `again`. Recent acks no longer count, because the replicas may have crashed since. */
+  /** Forgets recent acks, because the replicas may have crashed before they saved these records. Called before `again` if a log is lost. */
   unapply(shard: ShardId): void {
     const position = this.#of(shard)
     position.applied = position.trimmed
   }
 
-  /** Called when a shard's log has been replaced. Resends all records that no replica has applied. */
+  /** Resends all records that no replica has applied. Called when a shard's log has been replaced, or this process has been superseded. */
   again(shard: ShardId): void {
     const position = this.#of(shard)
     position.sent = position.applied
@@ -247,7 +249,7 @@ export class Spool {
             await clock.sleep(retryMs)
           }
         }
-        // The log was replaced meanwhile, so start over with the first unapplied record.
+        // `again` was called meanwhile, so start over with the first unapplied record.
         if (position.turn !== turn) break
         position.sent = offset
         position.taken.push({ spoolOffset: offset, offset: taken! })

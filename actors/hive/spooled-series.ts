@@ -1,7 +1,7 @@
 // Stores the labels that spooled records depend on. A record names its series by refs, which earlier records have announced. If NATS loses
 // those and the writer restarts, the replica that continues the log may not know the refs, and nobody else could announce them again.
 //
-// The first record that a process spools therefore brings all its announcements to disk, and later ones only what is new.
+// So when a process first spools a record for a shard, it writes all its announcements for that shard to disk, and later only the new ones.
 //
 //   ‹data›/promhive/announced/   a log like the spool, whose records are the entries of OpenSeries
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
@@ -15,7 +15,7 @@ export class SpooledSeries {
   readonly #log: Log
   /** By shard and publisher: the series of earlier processes. */
   readonly #earlier: Map<number, OpenSeries>[] = []
-  /** By shard: the entries that are stored, each with its write. */
+  /** By shard: the entries that are stored or being stored, each with the promise of its write. */
   readonly #saved: WeakMap<OpenSeriesEntry, Promise<unknown>>[] = []
 
   constructor(log: Log) {
@@ -46,7 +46,7 @@ export class SpooledSeries {
     return this.#earlier[shard]?.get(publisher)
   }
 
-  /** Gives a new shard the series of earlier processes that its parent has. Resolves when they are on the disk, or have failed. */
+  /** Copies the series of earlier processes from a parent to its child. Resolves when they are on disk, or the writes have failed. */
   async inherit(parent: ShardId, child: ShardId): Promise<void> {
     for (const [publisher, series] of this.#earlier[parent] ?? []) {
       ;(this.#earlier[child] ??= new Map()).set(publisher, series)
@@ -55,12 +55,12 @@ export class SpooledSeries {
   }
 
   /**
-   * Resolves when all entries are on the disk, or have failed. Failed ones are tried again by the next call.
-   * @param isSpoolEmpty no spooled record needs the entries that are stored so far.
+   * Resolves when all entries are on disk, or their writes have failed. The next call retries these, unless they were too big for the log.
+   * @param isSpoolEmpty whether the shard's spool is empty, so that no record needs the entries that are stored so far.
    */
   async save(shard: ShardId, publisher: number, { entries }: OpenSeries, isSpoolEmpty: boolean): Promise<void> {
     const log = this.#log
-    // The first entry is new after a restart and after `tidy`, and then replaces all stored ones.
+    // After a restart or `OpenSeries.tidy`, the first entry is not stored yet. The given entries then replace all stored ones.
     if (isSpoolEmpty && entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true) {
       this.#saved[shard] = new WeakMap()
       this.#earlier[shard]?.clear()
