@@ -18,7 +18,7 @@ import type { ReceivedRecords } from './received-records.ts'
 import { RecentRecords, type SentRecord } from './recent-records.ts'
 import type { OpenSeries } from '../storage-shard/main/open-series.ts'
 import type { SpooledSeries } from './spooled-series.ts'
-import type { Spool } from './spool.ts'
+import { whyTooBig, type Spool } from './spool.ts'
 import { SpoolSplit } from './spool-split.ts'
 import type { AppendOutcome, Log, LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { partitionedMs, unresponsiveMs } from '../membership/timers.ts'
@@ -175,6 +175,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       if (this.#clock.monotonicMs() + waitMs - startMs > spoolAfterMs) break
       await this.#clock.sleep(waitMs)
     }
+    // A record that NATS can never take would block all later ones in the spool.
+    if (record.length > this.#log.recordBytesMax) return { kind: 'tooBig', bytesMax: this.#log.recordBytesMax }
     void this.#spoolUnacked(shard)
     // The record that was sent may still arrive after newer samples from other writers, and its samples would be rejected as too old. The
     // spooled one is allowed to be late, so it gets its own sequence number and is not dropped as a duplicate. Records with deletions keep
@@ -376,11 +378,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const resends = this.#resends[shard]
     for (let due = recent.dueBefore(id); due !== undefined; due = recent.dueBefore(id)) {
       const outcome = await this.#sendOne(shard, due.record.bytes, due.record)
-      if (outcome.kind !== 'ok' && outcome.kind !== 'tooBig') return outcome
+      if (outcome.kind === 'tooBig') return { kind: 'unavailable', why: whyTooBig(due.record.bytes, outcome.bytesMax) }
+      if (outcome.kind !== 'ok') return outcome
       if (resends !== this.#resends[shard]) return justReplaced
       recent.accepted(due.record)
       const nowMs = this.#clock.monotonicMs()
-      if (outcome.kind === 'ok') recent.add([{ ...due, offset: outcome.offset, sentMs: nowMs }], nowMs)
+      recent.add([{ ...due, offset: outcome.offset, sentMs: nowMs }], nowMs)
     }
     const outcome = await this.#sendOne(shard, record, id)
     if (outcome.kind === 'ok' && resends === this.#resends[shard]) recent.accepted(id)

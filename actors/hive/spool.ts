@@ -42,6 +42,8 @@ type ShardPosition = {
   coming: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
   taken: { spoolOffset: number; offset: Offset }[]
+  /** The highest offset of the shared log that has been acked. An ack may arrive before its record is in `taken`. */
+  acked: Offset
   /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
   turn: number
   /** The id of the last record for which `keep` or `keepCopy` has succeeded. At a start, it is that of the last record on disk. */
@@ -57,6 +59,10 @@ async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
   }
   return null
 }
+
+/** The limit of NATS has been lowered since the record was acknowledged. It must wait, because dropping it would lose its samples. */
+export const whyTooBig = ({ length }: Uint8Array, bytesMax: number): string =>
+  `a record has ${length} bytes, but NATS now takes only ${bytesMax}: raise its max_payload`
 
 export class Spool {
   readonly #deps: SpoolDependencies
@@ -78,7 +84,8 @@ export class Spool {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
-      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], turn: 0, newest: lastOf(log, next) })
+      const newest = lastOf(log, next)
+      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], acked: 0, turn: 0, newest })
       if (this.#waits(next)) this.#begin(next)
     }
     return this.#positions[shard]!
@@ -130,8 +137,7 @@ export class Spool {
     if (taken === null) position.coming--
     if (outcome.kind !== 'ok') return outcome
     if (taken !== null && position.turn === turn && position.sent === outcome.offset - 1) {
-      position.sent = outcome.offset
-      position.taken.push({ spoolOffset: outcome.offset, offset: taken })
+      this.#accepted(shard, outcome.offset, taken)
     } else {
       this.#warnLater()
       this.#begin(shard)
@@ -168,10 +174,19 @@ export class Spool {
     return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
   }
 
+  /** Notes that NATS has the record at `spoolOffset`, at `offset` of the shared log. */
+  #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
+    const position = this.#of(shard)
+    position.sent = spoolOffset
+    position.taken.push({ spoolOffset, offset })
+    this.applied(shard, position.acked)
+  }
+
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
   applied(shard: ShardId, offset: Offset): void {
     const position = this.#of(shard)
     const { taken } = position
+    position.acked = Math.max(position.acked, offset)
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
     position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
@@ -200,6 +215,7 @@ export class Spool {
     const position = this.#of(shard)
     position.sent = position.applied
     position.taken = []
+    position.acked = 0
     position.turn++
     if (this.#waits(shard)) this.#begin(shard)
   }
@@ -243,16 +259,14 @@ export class Spool {
           if (this.#stopped) return
           const outcome = await send(shard, bytes, { publisher, sequence })
           if (outcome.kind === 'ok') taken = outcome.offset
-          else if (outcome.kind === 'tooBig') taken = 0
           else {
-            this.#why = outcome.why
+            this.#why = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
             await clock.sleep(retryMs)
           }
         }
         // `again` was called meanwhile, so start over with the first unapplied record.
         if (position.turn !== turn) break
-        position.sent = offset
-        position.taken.push({ spoolOffset: offset, offset: taken! })
+        this.#accepted(shard, offset, taken!)
       }
     }
   }

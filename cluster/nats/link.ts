@@ -52,6 +52,7 @@ export class NatsLink {
   readonly #reconnectFailures = new Set<string>()
   #responses: StoreResponses | null = null
   readonly #turns = new Set<(connected: boolean) => void>()
+  #payloadBytesMax = 1 << 20
 
   private constructor(options: NatsOptions) {
     this.options = options
@@ -91,9 +92,9 @@ export class NatsLink {
     }
   }
 
-  /** Bytes of the largest message. */
+  /** Bytes of the largest message. The client forgets this limit while it reconnects, so the last known one applies then. */
   get payloadBytesMax(): number {
-    return this.connection?.info?.max_payload ?? 1 << 20
+    return (this.#payloadBytesMax = this.connection?.info?.max_payload ?? this.#payloadBytesMax)
   }
 
   /** This node's IP address as the NATS server sees it; null if it is not known. */

@@ -128,6 +128,10 @@ describe.skipIf(natsMissing !== '')(
         )
         await until('the follower is level', () => seen.length === 5)
         expect(new Set(seen)).toEqual(new Set([record.length]))
+        // The limit must outlast the connection, or a spooled record of this size would look too large
+        await nats.kill(0)
+        await until('the client tries to reconnect', () => node.link.connection.info === undefined)
+        expect(await node.log.append(1, record, { publisher: 1, sequence: 6 })).toMatchObject({ kind: 'unavailable' })
       } finally {
         await node.close()
         await nats.close()
