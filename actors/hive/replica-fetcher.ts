@@ -3,8 +3,10 @@
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 import { PromhiveError } from '../../src/base/errors.ts'
+import { Serial } from '../../src/base/serial.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
+import { isDamaged, setAsideBlock } from '../../src/tsdb/block/directory.ts'
 import type { CopiedFile, FileTransfer } from '../../protocols/bus/peer-message.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
@@ -19,6 +21,8 @@ export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
   /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
+  /** A node repeats a `bring` request that it has given up on, while the first one may still be writing the same files. */
+  readonly #bringing = new Serial()
   /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
@@ -41,10 +45,12 @@ export class ReplicaFetcher {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
     const { copy: transferId, files: all, until = 0 } = (await peers.request(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
+    const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
+    const pathOf = (block: string): string => `${dataDirectory}/${block}`
+    const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
+    const intact = new Set(offered.map(([block]) => block).filter(isIntact))
     // A foreign block belongs to all shards, so it may be here already.
-    const isHereForOthers = (block: string): boolean =>
-      block !== '' && disk.exists(`${dataDirectory}/${block}`) && !isBlockOf(disk, `${dataDirectory}/${block}`, shard)
-    const blocks = [...Map.groupBy(all, ({ name }) => blockOf(name))].filter(([block]) => !isHereForOthers(block))
+    const blocks = offered.filter(([block]) => !intact.has(block) || isBlockOf(disk, pathOf(block), shard))
     const files = blocks.flatMap(([, own]) => own)
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
@@ -58,7 +64,7 @@ export class ReplicaFetcher {
       for (const block of disk.list(`${directory}/blocks`))
         if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
-      for (const [block, own] of blocks) if (reusesBlocks && block !== '') this.#reuse(directory, own)
+      for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
       await clear()
       this.#place(shard, directory)
@@ -99,7 +105,11 @@ export class ReplicaFetcher {
   }
 
   /** Fetches the blocks that another node had before it joined the hive, except those that this node has already. */
-  async bring(from: NodeId, transferId: string, files: readonly CopiedFile[]): Promise<void> {
+  bring(from: NodeId, transferId: string, files: readonly CopiedFile[]): Promise<void> {
+    return this.#bringing.run(() => this.#bring(from, transferId, files))
+  }
+
+  async #bring(from: NodeId, transferId: string, files: readonly CopiedFile[]): Promise<void> {
     const { disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${transferId}-${from}`
     const wanted = files.filter(({ name }) => !isHere(disk, dataDirectory, name))
@@ -173,8 +183,10 @@ export class ReplicaFetcher {
   #placeBlocks(directory: string): void {
     const { disk, dataDirectory } = this.#deps
     for (const name of disk.list(`${directory}/blocks`)) {
+      const path = `${dataDirectory}/${name}`
+      if (disk.exists(path) && isDamaged(disk, path)) setAsideBlock(disk, dataDirectory, name)
       // A foreign block belongs to all shards, so the transfer of another shard may have placed it already.
-      if (!disk.exists(`${dataDirectory}/${name}`)) disk.rename(`${directory}/blocks/${name}`, `${dataDirectory}/${name}`)
+      if (!disk.exists(path)) disk.rename(`${directory}/blocks/${name}`, path)
     }
     disk.syncDirectory(dataDirectory)
   }

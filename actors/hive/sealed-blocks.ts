@@ -2,12 +2,12 @@
 // own, whether it ran alone before or was a member of a displaced hive. Each step can be repeated after a crash:
 //
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
-//   startOver   removes the old blocks and everything else in promhive/, and renames promhive/sealed to promhive/brought
+//   startOver   removes the old blocks and the storage's files in promhive/, and renames promhive/sealed to promhive/brought
 //
 // The node then joins like a new one, and brought-blocks.ts distributes the blocks.
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
-import { blockNames, deleteBlock, linkBlock, makeForeign } from '../../src/tsdb/block/directory.ts'
+import { blockNames, deleteBlock, isDamaged, linkBlock, makeForeign, setAsideBlock } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { broughtDirectory } from './brought-blocks.ts'
 
@@ -44,14 +44,20 @@ function isForeign(disk: Disk, block: string): boolean {
   }
 }
 
-/** If the samples are sealed, removes all other blocks and the rest of promhive/. The storage must be closed. */
+/**
+ * If the samples are sealed, removes all other blocks and the rest of promhive/. Damaged blocks and promhive/recovered stay, because their
+ * samples were not sealed. The storage must be closed.
+ */
 export function startOver(disk: Disk, dataDirectory: string): void {
   const own = `${dataDirectory}/promhive`
   const sealed = sealedDirectory(dataDirectory)
   if (!disk.exists(sealed)) return
-  for (const name of blockNames(disk, dataDirectory)) deleteBlock(disk, dataDirectory, name)
+  for (const name of blockNames(disk, dataDirectory)) {
+    if (isDamaged(disk, `${dataDirectory}/${name}`)) setAsideBlock(disk, dataDirectory, name)
+    else deleteBlock(disk, dataDirectory, name)
+  }
   disk.syncDirectory(dataDirectory)
-  for (const name of disk.list(own)) if (`${own}/${name}` !== sealed) disk.remove(`${own}/${name}`)
+  for (const name of disk.list(own)) if (`${own}/${name}` !== sealed && name !== 'recovered') disk.remove(`${own}/${name}`)
   disk.syncDirectory(own)
   disk.rename(sealed, broughtDirectory(dataDirectory))
   disk.syncDirectory(own)

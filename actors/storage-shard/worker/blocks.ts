@@ -7,7 +7,7 @@ import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
-import { blockNames, deleteBlock } from '../../../src/tsdb/block/directory.ts'
+import { blockNames, deleteBlock, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
 import { encodeMeta, readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
@@ -25,7 +25,6 @@ import { linkBlocks } from '../shared/shard-files.ts'
 import type { SeriesSet } from '../../../src/model/samples.ts'
 
 const pageCacheBytes = 64 << 20
-const damagedPrefix = 'damaged-'
 
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
@@ -185,8 +184,7 @@ export class WorkerBlocks {
     if (!this.#disk.exists(path)) return false
     this.add(ulid)
     if (this.#blocks.has(ulid)) return true
-    this.#disk.remove(`${this.#setup.dataDirectory}/${damagedPrefix}${ulid}`)
-    this.#disk.rename(path, `${this.#setup.dataDirectory}/${damagedPrefix}${ulid}`)
+    setAsideBlock(this.#disk, this.#setup.dataDirectory, ulid)
     this.#log.error({ block: ulid }, 'a damaged block is renamed, and written again from the head')
     return false
   }

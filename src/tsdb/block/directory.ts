@@ -2,7 +2,7 @@
 // removeBestEffortTmpDirs).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
-import type { PageCache } from './pages.ts'
+import { PageCache } from './pages.ts'
 import { BlockReader } from './reader.ts'
 import { readMeta, writeMeta } from './meta.ts'
 import { derivedUlid, isUlid } from './ulid.ts'
@@ -61,6 +61,22 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
   disk.rename(path, path + deletionSuffix)
   disk.syncDirectory(directory)
   disk.remove(path + deletionSuffix)
+}
+
+/** Whether a block cannot be opened. Damage within its chunks is only found when they are read. */
+export function isDamaged(disk: Disk, path: string): boolean {
+  try {
+    BlockReader.open(disk, new PageCache(0), path).close()
+    return false
+  } catch {
+    return true
+  }
+}
+
+/** Renames a block to `damaged-‹ULID›`, which frees its name and keeps its files for a repair by hand. */
+export function setAsideBlock(disk: Disk, directory: string, ulid: string): void {
+  disk.remove(`${directory}/damaged-${ulid}`)
+  disk.rename(`${directory}/${ulid}`, `${directory}/damaged-${ulid}`)
 }
 
 /** Removes blocks that were being written or deleted when the program ended. Returns their names. */

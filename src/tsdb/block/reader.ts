@@ -49,8 +49,13 @@ export class BlockReader implements SeriesSource {
     }
     this.#tombstones = readTombstones(disk, path)
     this.#indexFile = new PagedFile(disk, cache, `${path}/index`)
-    this.index = new IndexReader(this.#indexFile)
-    this.chunks = new ChunkSegmentsReader(disk, cache, `${path}/chunks`, foreignEncoding)
+    try {
+      this.index = new IndexReader(this.#indexFile)
+      this.chunks = new ChunkSegmentsReader(disk, cache, `${path}/chunks`, foreignEncoding)
+    } catch (thrown) {
+      this.#indexFile.close()
+      throw thrown
+    }
   }
 
   get meta(): BlockMeta {

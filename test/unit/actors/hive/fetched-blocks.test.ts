@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest'
-import { ReplicaFetcher } from '../../../../actors/hive/replica-fetcher.ts'
+import { ReplicaFetcher, transferredFiles } from '../../../../actors/hive/replica-fetcher.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 it('leaves nothing of a block that only an interrupted transfer had', async () => {
   const disk = simulatedDisk(seededRng(1))
@@ -17,4 +18,48 @@ it('leaves nothing of a block that only an interrupted transfer had', async () =
   await expect(transferOf(gone, false)).rejects.toThrow('it ends after 0 of 4 bytes')
   await transferOf(kept, true)
   expect(disk.list('/data')).toEqual([kept, 'promhive'])
+})
+
+/** A node that fetches from one with a block of shard 0 in /source. Each read takes a second. */
+function fetcherWithSource() {
+  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock()]
+  const write = (directory) => {
+    disk.makeDirectory(directory)
+    const shard = { shard: 0, shards: 2, generation: 1 }
+    return writeBlock(disk, directory, [{ labels: { __name__: 'm' }, samples: [[1, 1]] }], { shard }).ulid
+  }
+  const block = write('/source/blocks')
+  const files = transferredFiles(disk, '/source')
+  const reads = []
+  const request = async (_, { kind, name }) => {
+    if (kind !== 'read') return { copy: 'id', files }
+    reads.push(name)
+    await clock.sleep(1_000)
+    return disk.read(`/source/${name}`)
+  }
+  const fetcher = new ReplicaFetcher({ peers: { request }, disk, clock, dataDirectory: '/data', bytesPerSecond: Infinity })
+  const settle = async (...work) => void (await Promise.all([...work, clock.advance(30_000)]))
+  const contentOf = (directory) => files.map(({ name }) => disk.read(`${directory}/${name.slice('blocks/'.length)}`))
+  return { disk, write, block, files, reads, fetcher, settle, contentOf }
+}
+
+it.each(['meta.json', 'index', null])('fetches a block again only if its own one has a damaged file: %s', async (damaged) => {
+  const { disk, write, block, files, reads, fetcher, settle, contentOf } = fetcherWithSource()
+  write('/data')
+  if (damaged !== null) {
+    const { sizeBytes } = disk.stat(`/data/${block}/${damaged}`)
+    const file = disk.open(`/data/${block}/${damaged}`, 'create')
+    file.write(new Uint8Array(sizeBytes), 0)
+    file.close()
+  }
+  await settle(fetcher.make(0, 2, async () => {}))
+  expect(reads).toHaveLength(damaged === null ? 0 : files.length)
+  expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
+})
+
+it('fetches brought blocks once if their node repeats its request during the download', async () => {
+  const { files, reads, fetcher, settle, contentOf } = fetcherWithSource()
+  await settle(fetcher.bring(2, 'id', files), fetcher.bring(2, 'id', files))
+  expect(reads).toHaveLength(files.length)
+  expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
 })

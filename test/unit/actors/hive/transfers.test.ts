@@ -1,30 +1,21 @@
 // The files of a replica on their way from one node to another.
 import { expect, it } from 'vitest'
 import { PeerResponder } from '../../../../actors/hive/peer-responder.ts'
-import { ReplicaFetcher } from '../../../../actors/hive/replica-fetcher.ts'
+import { ReplicaFetcher, transferredFiles } from '../../../../actors/hive/replica-fetcher.ts'
 import { abandonedMs } from '../../../../actors/membership/timers.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../../src/ports/simulated/random.ts'
-import { newCompaction, writeMeta } from '../../../../src/tsdb/block/meta.ts'
-import { blockUlid } from '../../../../src/tsdb/block/ulid.ts'
+import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 it('keeps a block that it reuses, although the old replica compacts it away during the download', async () => {
   const disk = simulatedDisk(seededRng(1))
-  const ulid = blockUlid(0, 0, 1_000, 'head', 0)
-  disk.makeDirectory(`/data/${ulid}`)
-  const stats = { numSamples: 1, numSeries: 1, numChunks: 1 }
-  writeMeta(disk, `/data/${ulid}`, {
-    ulid,
-    minTime: 0,
-    maxTime: 1_000,
-    stats,
-    compaction: newCompaction(ulid),
-    shard: { shard: 0, generation: 1 },
-  })
+  disk.makeDirectory('/data')
+  const { ulid } = writeBlock(disk, '/data', [{ labels: { __name__: 'm' }, samples: [[1, 1]] }], { shard: { shard: 0, generation: 1 } })
   const meta = disk.read(`/data/${ulid}/meta.json`)
-  const files = [{ name: 'shard/snapshot', bytes: 1 }, { name: `blocks/${ulid}/meta.json`, bytes: meta.length }] // prettier-ignore
+  const blockFiles = transferredFiles(disk, '/data').map(({ name, bytes }) => ({ name: `blocks/${name}`, bytes }))
+  const files = [{ name: 'shard/snapshot', bytes: 1 }, ...blockFiles]
   const fetched = []
   const request = async (_node, { kind, name }) => {
     if (kind !== 'read') return { copy: 'x', files }
