@@ -1,7 +1,7 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
 // every record that the query must see. If it cannot ensure that, it throws UNAVAILABLE, and the caller tries another replica
 // (hive-holders.ts).
-import { encodeTable, firstShardsOf } from '../../protocols/bus/cluster-table.ts'
+import { encodeTable, firstShardsOf, logOf } from '../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -118,18 +118,21 @@ export class ReplicaResponder implements OwnReplicas {
 
   /** Returns this node's view of some shards. If NATS does not confirm the end of a log, it reports the highest offset known here. */
   async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
-    const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
+    const { membership, workers, hiveLog, log, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership
     const spooled = await hiveLog.newestSpooled(shards)
     const ends = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
       const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isPartitioned) return applied
-      const confirmed = hiveLog.endOf(shard).then(
-        // The end of a new, empty log says nothing about the lost one.
-        (end) => (workers.isFollowing(shard) ? { end, isSure: true } : applied),
-        () => applied,
-      )
+      const confirm = async (): Promise<typeof applied> => {
+        const end = await hiveLog.endOf(shard)
+        // NATS reports a lost log as short or empty, and only a node with a replica notices the loss by itself.
+        const row = table.rows[shard]
+        const isIntact = end >= Math.max(applied.end, row === undefined ? 0 : logOf(row) - 1) && (end > 0 || (await log.isThere(shard)))
+        return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : applied
+      }
+      const confirmed = confirm().catch(() => applied)
       return Promise.race([confirmed, clock.sleep(replyMs).then(() => applied)])
     })
     const { here } = membership
