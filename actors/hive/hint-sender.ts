@@ -106,7 +106,8 @@ export class HintSender {
       recipient.next = null
       for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
-          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered)));
+          const skipped = new Set<ShardId>()
+          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped)));
           recipient.isUnresponsive = false
           break
         } catch {
@@ -120,10 +121,13 @@ export class HintSender {
     recipient.isSending = false
   }
 
-  /** Sends a node one request with records that it does not have yet. Returns whether another request should follow at once. */
-  async #sendSome(node: NodeId, delivered: Map<number, Delivered>): Promise<boolean> {
+  /**
+   * Sends a node one request with records that it does not have yet. Returns whether another request should follow at once.
+   * @param skipped collects the shards of which the node has no replica, so that their records do not fill the following requests.
+   */
+  async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>): Promise<boolean> {
     const { spool, workers, peers, membership } = this.#deps
-    const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
+    const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
     if (shards.length === 0) return false
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
@@ -146,7 +150,8 @@ export class HintSender {
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // Start over for shards whose hints the node has lost. If none had been delivered, it has no replica yet, and the next poll retries.
     const rewound = lacking.filter((shard) => delivered.delete(shard))
-    return rewound.length > 0 || (bytes > requestBytesMax && !lacking.includes(records.at(-1)!.shard))
+    for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
+    return rewound.length > 0 || bytes > requestBytesMax
   }
 }
 

@@ -79,3 +79,17 @@ it.each([10, 3 << 20])(
     expect(world.requests).toBe(0)
   },
 )
+
+it('sends the records of other shards although a node has no replica yet of one with many records', async () => {
+  const clock = simulatedClock(1.7e12)
+  const spooled = [1, 2, 3].map((offset) => ({ offset, publisher: 1, sequence: offset, bytes: new Uint8Array(3 << 20) }))
+  const seen = []
+  const sender = new HintSender({
+    clock,
+    spool: { isSettled: () => false, unapplied: (_, after) => spooled.slice(after) },
+    workers: { requestOwner: async (shard, _, { records }) => shard === 1 && seen.push(...records.map(({ sequence }) => sequence)) >= 0 },
+    membership: { number: 1, table: { rows: [{ ready: [1] }, { ready: [1] }] }, isAlive: () => true },
+  })
+  await Promise.all([sender.send(1), clock.advance(100)])
+  expect(seen).toEqual([1, 2, 3])
+})
