@@ -69,6 +69,7 @@ async function append(
   const handles = new Uint32Array(length)
   const values = new Float64Array(length)
   const times = new Float64Array(length)
+  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(length) : null
   const histograms: HistogramSample[] = []
   let at = 0
   for (const one of series) {
@@ -78,13 +79,15 @@ async function append(
     for (let i = 0; i < one.times.length; i++) {
       const histogram = one.histograms?.[i] ?? null
       const timeMs = one.times[i]!
-      if (histogram !== null) histograms.push({ handle, timeMs, histogram })
+      const startTimeMs = one.startTimes?.[i] ?? 0
+      if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
       else {
+        if (startTimes !== null) startTimes[at] = startTimeMs
         handles[at] = handle
         times[at] = timeMs
         values[at++] = one.values[i]!
       }
     }
   }
-  await appender.append({ length, handles, values, times, timeMs: 0, histograms, lateMs })
+  await appender.append({ length, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
 }

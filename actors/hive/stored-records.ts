@@ -87,7 +87,7 @@ export async function* storedRecords(
 function add(
   builder: WriteBatchBuilder,
   refs: Map<string, number>,
-  { labels, times, values, histograms }: SeriesColumns,
+  { labels, times, values, histograms, startTimes }: SeriesColumns,
   from: number,
   endMs: number,
 ): number {
@@ -101,8 +101,12 @@ function add(
   }
   for (; at < times.length && times[at]! < endMs; at++) {
     const histogram = histograms?.[at] ?? null
-    if (histogram === null) builder.add(ref, times[at]!, values[at]!)
-    else builder.addHistogram({ ref, timeMs: times[at]!, startTimeMs: 0, histogram })
+    const startTimeMs = startTimes?.[at] ?? 0
+    if (histogram !== null) builder.addHistogram({ ref, timeMs: times[at]!, startTimeMs, histogram })
+    else {
+      builder.add(ref, times[at]!, values[at]!)
+      builder.startedAt(startTimeMs)
+    }
   }
   return at
 }
