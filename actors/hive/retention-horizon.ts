@@ -2,6 +2,7 @@
 // fullest node; otherwise queries over old data would see only some shards. Each node publishes the latest cutoff that it knows whenever it
 // checks its blocks.
 import type { Bus } from '../../cluster/ports.ts'
+import type { Clock } from '../../src/ports/clock.ts'
 
 const subject = 'hive.room'
 
@@ -10,18 +11,20 @@ type Room = Readonly<{ limit: string; fromMs: number }>
 
 export class RetentionHorizon {
   readonly #bus: Bus
+  readonly #clock: Pick<Clock, 'nowMs'>
   readonly #heard = new Map<string, number>()
   readonly #unsubscribe: () => void
 
-  constructor(bus: Bus) {
+  constructor(bus: Bus, clock: Pick<Clock, 'nowMs'>) {
     this.#bus = bus
+    this.#clock = clock
     this.#unsubscribe = bus.subscribe(subject, ({ body }) => {
       const { limit, fromMs } = body as Room
       this.#hear(limit, fromMs)
     })
   }
 
-  /** The cutoff: some node with this limit had no room for blocks that end at or before it. It never decreases; -Infinity if unknown. */
+  /** The cutoff: some node with this limit had no room for blocks that end at or before it. It is -Infinity if unknown. */
   fromMs(limit: string): number {
     return this.#heard.get(limit) ?? -Infinity
   }
@@ -33,7 +36,8 @@ export class RetentionHorizon {
   }
 
   #hear(limit: string, fromMs: number): void {
-    this.#heard.set(limit, Math.max(fromMs, this.fromMs(limit)))
+    // A wrong clock may have left a block of the future. With its end as the cutoff, all nodes would delete every new block until then.
+    this.#heard.set(limit, Math.min(this.#clock.nowMs(), Math.max(fromMs, this.fromMs(limit))))
   }
 
   stop(): void {

@@ -130,7 +130,7 @@ export class MemberStorage implements HivePart {
   constructor(deps: MemberStorageDependencies) {
     this.#deps = deps
     const { membership, disk, dataDirectory } = deps
-    this.horizon = new RetentionHorizon(deps.bus)
+    this.horizon = new RetentionHorizon(deps.bus, deps.clock)
     this.#log = new HiveLog(deps.log, deps.clock)
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#log)
     this.#peers = new Peers(deps.http, membership, deps.clock)
