@@ -11,6 +11,7 @@ import { PositionsFile, type PositionStore } from '../remote-write/positions-fil
 import { operations } from '../storage-shard/shared/operations.ts'
 import { encodeSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
+import { sharedRequest } from './shared-request.ts'
 import { pollEveryMs, requestDeadlineMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
@@ -21,7 +22,7 @@ export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' 
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
 
-const metadataEveryMs = 5_000
+const metadataGapMs = 1_000
 
 export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
@@ -32,14 +33,16 @@ export class HiveRemoteWrite {
   #senders: ShardSender[] = []
   /** Null while there are no endpoints. */
   #config: SenderConfig | null = null
-  #metadata: Readonly<{ atMs: number; response: Promise<readonly SentMetadata[]> }> | null = null
+  /** The metadata of all nodes, which the shards request together. */
+  readonly #allMetadata: () => Promise<readonly SentMetadata[]>
   /** False until the first configuration is applied: that may have endpoints, so `begins` must store bases meanwhile. */
   #hasNoEndpoints = false
   #stopPolling: readonly (() => void)[] = []
 
   constructor(deps: HiveRemoteWriteDependencies) {
     this.#deps = deps
-    const { disk, dataDirectory, logger, metrics } = deps.remoteWrite
+    const { disk, dataDirectory, clock, logger, metrics } = deps.remoteWrite
+    this.#allMetadata = sharedRequest(clock, metadataGapMs, deps.allMetadata)
     this.#metrics = metrics instanceof RemoteWriteMetrics ? metrics : new RemoteWriteMetrics(metrics)
     this.#file = new PositionsFile(disk, dataDirectory, logger)
     const announced = (): Promise<Base> => Promise.reject(new Error('BUG: there is no shard'))
@@ -72,20 +75,12 @@ export class HiveRemoteWrite {
     await Promise.race([this.#poll(), remoteWrite.clock.sleep(requestDeadlineMs)])
   }
 
-  /** Returns the metadata of all nodes. The response is reused for `metadataEveryMs`, so that all shards share one request. */
-  #allMetadata(): Promise<readonly SentMetadata[]> {
-    const nowMs = this.#deps.remoteWrite.clock.monotonicMs()
-    if (this.#metadata === null || nowMs - this.#metadata.atMs > metadataEveryMs)
-      this.#metadata = { atMs: nowMs, response: this.#deps.allMetadata() }
-    return this.#metadata.response
-  }
-
   /** Polls all senders, after adding one for each shard that has none yet, such as the child of a split. */
   async #poll(): Promise<void> {
     const { membership, sent, remoteWrite } = this.#deps
     const shards = membership.table.rows.length
     for (let shard = this.#senders.length; shard < shards && this.#config !== null; shard++) {
-      const common = { ...remoteWrite, metrics: this.#metrics, metadata: () => this.#allMetadata() }
+      const common = { ...remoteWrite, metrics: this.#metrics, metadata: this.#allMetadata }
       const deps = { ...this.#deps, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }
       this.#senders.push(new ShardSender(deps, this.#config))
     }

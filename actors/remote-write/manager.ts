@@ -41,7 +41,7 @@ export interface RetainedLog extends SendableLog {
   /** Whether the log accepts no further records, because it keeps too many. */
   readonly isFull?: boolean
   readonly segment: number
-  /** The first record for endpoints without stored progress. Default: the next record that is written. */
+  /** Where endpoints of the first configuration begin if they have no stored progress. All others begin at the next record. */
   readonly beginNew?: number | undefined
   /** The first record that still exists. */
   first(shard: number): number
@@ -133,6 +133,8 @@ export class RemoteWrite {
     })
     // Clients are created first, so that invalid credentials reject the configuration before anything changes.
     const clients = this.#clientsFor(wanted)
+    const { log } = this.#deps
+    const beginNew = this.#known === null ? log.beginNew : undefined
     const known = (this.#known ??= this.#file.read(this.#shards))
     const same = (running: Running): boolean =>
       wanted.some(({ key, identity }) => key === running.key && sameValue(identity, running.identity))
@@ -150,7 +152,8 @@ export class RemoteWrite {
     if (this.#bases.length === 0) await this.#openBases()
     for (const { key, url, identity } of wanted) {
       if (this.#running.some((running) => running.key === key)) continue
-      this.#running.push(this.#start(key, url, identity, known.get(key), clients.get(key)!))
+      const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0))
+      this.#running.push(this.#start(key, url, identity, known.get(key) ?? { done: [now], sending: [now] }, clients.get(key)!))
     }
     for (const key of known.keys()) if (!wanted.some((one) => one.key === key)) this.#file.forget(key)
     known.clear()
@@ -238,7 +241,7 @@ export class RemoteWrite {
     }
   }
 
-  #start(key: string, url: string, identity: Identity, positions: EndpointPositions | undefined, client: HttpClient): Running {
+  #start(key: string, url: string, identity: Identity, positions: EndpointPositions, client: HttpClient): Running {
     const { log, clock, logger, userAgent } = this.#deps
     const [options, externalLabels] = identity
     const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
@@ -246,7 +249,6 @@ export class RemoteWrite {
     const rules = compileRelabel(options.writeRelabelRules)
     const relabel = (labels: Labels): Labels | null => rules.apply(withExternalLabels(labels, externalLabels))
     const child = logger.child({ remote_name: name, url })
-    const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (log.beginNew ?? log.end(i / 2) + 1) : 0))
     let running: Running | null = null
     const onSend = (): void | Promise<boolean> => {
       try {
@@ -266,7 +268,7 @@ export class RemoteWrite {
       options.metadata.send && !isMetadataInline
         ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
         : null
-    running = { key, identity, start, client, metadata, metrics, endpoint: start(positions ?? { done: [now], sending: [now] }) }
+    running = { key, identity, start, client, metadata, metrics, endpoint: start(positions) }
     return running
   }
 
