@@ -10,6 +10,8 @@ export type Slots = Readonly<{ intervalMs: number; offsetMs: number }>
 export class ScrapeCycle {
   /** The slot that the cycle waits for or scrapes. */
   slotMs = -Infinity
+  /** The slot of the last scrape that has begun. */
+  scrapedMs = -Infinity
   /** Number of scrapes that have ended. */
   scrapes = 0
   readonly #timers: SlotTimers
@@ -108,7 +110,7 @@ export class ScrapeCycle {
   #begin(slotMs: number): Promise<void> {
     this.#timer?.cancel()
     this.#timer = null
-    this.slotMs = slotMs
+    this.slotMs = this.scrapedMs = slotMs
     this.#scraping = true
     const scrape = this.#scrape(slotMs)
     const asked = this.#asked

@@ -19,7 +19,7 @@ export type TargetInput = Slots &
     missedFromMs: number
   }>
 type Context = TargetInput & {
-  /** The last slot of the cycle once that has stopped. While the target is leaving, the first slot that is not scraped. */
+  /** The last slot that the cycle scraped, once it has stopped. While the target is leaving, the first slot that is not scraped. */
   slotMs: number
   scrapes: number
 }
@@ -53,7 +53,7 @@ export const target = setup({
         slots,
         timers,
         (slotMs) => work.scrape(slotMs),
-        () => sendBack({ type: 'rested', slotMs: cycle.slotMs, scrapes: cycle.scrapes }),
+        () => sendBack({ type: 'rested', slotMs: cycle.scrapedMs, scrapes: cycle.scrapes }),
         (thrown) => sendBack({ type: 'failed', thrown }),
         missedFromMs,
       )

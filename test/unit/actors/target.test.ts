@@ -141,6 +141,13 @@ describe('machine', () => {
     await clock.advance(3000)
     expect(said).toEqual(['300 scrape', '2400 end 1300', '2400 released'])
   })
+  it('ends the series at the first slot that is not scraped, also if the target leaves between scrapes', async () => {
+    const { clock, said, actor } = world()
+    await clock.advance(500)
+    actor.send({ type: 'leave' })
+    await clock.advance(4000)
+    expect(said).toEqual(['300 scrape', '2400 end 1300', '2400 released'])
+  })
   it('is released at once where it was never scraped', async () => {
     const { clock, said, actor } = world()
     actor.send({ type: 'leave' })
