@@ -131,6 +131,14 @@ export class ScrapeCycle {
     if (this.#stopped) return
     if (this.#left) this.#rest()
     else if (this.#asked !== null) this.#beginNow()
+    else this.#waitAfterScrape()
+  }
+
+  /** A scrape whose timeout equals the interval ends just after the next slot. That slot is scraped late instead of being skipped. */
+  #waitAfterScrape(): void {
+    const nowMs = this.#timers.nowMs()
+    const latestMs = slotBefore(this.#slots, nowMs)
+    if (latestMs > this.slotMs && nowMs - latestMs < this.#slots.intervalMs / 2) this.#waitFor(latestMs)
     else this.#wait()
   }
 

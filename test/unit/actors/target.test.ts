@@ -44,6 +44,11 @@ describe('cycle', () => {
     await scraped.clock.advance(500)
     expect(scraped.said).toEqual(['300 scrape 300'])
   })
+  it('scrapes every slot of a target whose timeout is as long as its interval', async () => {
+    const { clock, said } = rig(1002)
+    await clock.advance(3500)
+    expect(said).toEqual(['300 scrape 300', '1302 scrape 1300', '2304 scrape 2300', '3306 scrape 3300'])
+  })
   it('leaves out slots that a long scrape took', async () => {
     const { clock, said } = rig(1500)
     await clock.advance(4500)
