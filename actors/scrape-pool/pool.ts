@@ -143,7 +143,7 @@ export class ScrapePool {
     }
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
-    this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : targets)
+    this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
     const seconds = (clock.monotonicMs() - startMs) / 1000
     metrics.poolSymbols.labels(options.jobName).set(0) // labels are stored as bytes, without a table of symbols
     metrics.syncLength.labels(options.jobName).observe(seconds)
@@ -359,6 +359,13 @@ export class ScrapePool {
   #release(member: Member): void {
     member.ended.cancel()
     void member.actor.stop(0)
+  }
+
+  /** The number of targets of all nodes. Finding those that discovery reports twice takes time, so it is only done above the limit. */
+  #countOfHive(reported: number): number {
+    const { targetLimit } = this.#job.options
+    if (targetLimit === 0 || reported <= targetLimit) return reported
+    return new Set(this.items.map(({ keyHash, nameHash }) => `${keyHash} ${nameHash}`)).size
   }
 
   #applyTargetLimit(count: number): void {

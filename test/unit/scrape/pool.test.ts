@@ -292,6 +292,14 @@ it('target_limit fails all targets, and lets go when there are fewer', async () 
   expect(rig.manager.activeTargets()).toMatchObject([{ lastError: '', health: 'up' }])
 })
 
+it('target_limit counts a target once that discovery reports twice, also in a hive', async () => {
+  const rig = new Rig()
+  rig.manager.applyConfig([rig.job({ targetLimit: 2 })])
+  rig.manager.updateTargets('j', [group('h:1', 'h:1', 'h:2'), group('h:2')])
+  await rig.clock.advance(intervalMs)
+  expect(rig.manager.activeTargets().map(({ lastError }) => lastError)).toEqual(['', ''])
+})
+
 it('drops, keeps and counts dropped targets; reports wrong ones', async () => {
   const rig = new Rig()
   rig.manager.applyConfig([
