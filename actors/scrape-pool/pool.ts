@@ -182,13 +182,18 @@ export class ScrapePool {
 
   /** Stops scraping at once. Writes no staleness markers, because the series continue after a restart, or on another node. */
   stop(): void {
-    const { metrics } = this.#supplies
-    const { jobName } = this.#job.options
     for (const member of [...this.#active.values(), ...this.#leaving.values()]) this.#release(member)
     this.#active.clear()
     this.#leaving.clear()
     this.#cancelSync()
     this.#slotting.steps.set(this, 0)
+    // The metrics of a removed job are gone already, and its name may belong to a new job by now.
+    if (!this.#dissolved) this.#removeMetrics()
+  }
+
+  #removeMetrics(): void {
+    const { metrics } = this.#supplies
+    const { jobName } = this.#job.options
     for (const gauge of [metrics.poolTargetLimit, metrics.poolTargets, metrics.poolSymbols]) gauge.remove(jobName)
     for (const counter of [metrics.poolSyncs, metrics.syncFailed]) counter.remove(jobName)
     for (const durations of [metrics.syncLength, metrics.syncLengthHistogram]) durations.remove(jobName)
@@ -196,6 +201,7 @@ export class ScrapePool {
 
   /** Ends the scraping of a job that was removed from the configuration. The series of all targets end with staleness markers. */
   dissolve(): void {
+    if (!this.#dissolved) this.#removeMetrics()
     this.#dissolved = true
     this.#cancelSync()
     this.#slotting.steps.set(this, 0)
