@@ -223,8 +223,8 @@ export class RuleManager {
       const intervalMs = group.intervalMs ?? options.intervalMs
       // The group continues after the last evaluation of another node, or of this node before its restart
       const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
-      const shouldRestore = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
       const running = this.#groups.get(key)
+      const shouldRestore = this.#options === null || flags.restoreNewRuleGroups || isTakenOver || running?.state.shouldRestore === true
       // Rules of an unchanged file are the same objects
       const definition =
         running?.state.options === group && running.state.intervalMs === intervalMs ? running.definition : definitionOf(group, intervalMs)

@@ -320,6 +320,25 @@ it('restores `for` state after the second evaluation of a first start', async ()
   await manager.stop()
 })
 
+it('restores `for` state of a group that a reload changes before it was restored', async () => {
+  const { clock, answers, manager, last } = setUp()
+  answers.set('up == 0', vectorOf([{ job: 'a' }, 0]))
+  const downAtMs = Math.floor((firstMs - 60_000) / 1000) * 1000
+  Object.assign(last, {
+    labels: [labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'a' })],
+    times: Float64Array.of(downAtMs),
+    values: Float64Array.of(downAtMs / 1000 - 7200),
+  })
+  const down = alert('Down', 'up == 0', { forMs: 3_600_000 })
+  manager.start()
+  await manager.apply(options(group('g', [down])))
+  await clock.advance(10_000)
+  await manager.apply(options(group('g', [down, record('r', 'up')])))
+  await clock.advance(30_000)
+  expect(manager.groups()[0]!.rules[0]).toMatchObject({ state: 'firing' })
+  await manager.stop()
+})
+
 it('hands groups over to other nodes, and takes theirs over with the state of their alerts', async () => {
   let own = false
   let changed = () => {}
