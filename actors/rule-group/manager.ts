@@ -180,6 +180,8 @@ export class RuleManager {
         ({ actor }) =>
           new Promise<void>((done) => {
             if (actor?.send({ type: 'evaluate', done }) !== true) done()
+            // A group that is stopped drops the requests in its mailbox.
+            else void actor.ended.then(done)
           }),
       ),
     )

@@ -452,6 +452,19 @@ it('stops in the middle of an evaluation without starting another rule', async (
   expect(asked.map(([expr]) => expr)).toEqual(['x'])
 })
 
+it('answers a request for an evaluation if a reload replaces the group while the request waits', async () => {
+  const { clock, manager, slow } = setUp()
+  slow.ms = 2_000
+  manager.start()
+  await manager.apply(options(group('g', [record('r', 'up')])))
+  await clock.advance(firstMs - startMs + 1_000)
+  let isAnswered = false
+  void manager.evaluateNow({ file: '', name: 'g' }).then(() => (isAnswered = true))
+  void manager.apply(options(group('g', [record('s', 'up')])))
+  await clock.advance(30_000)
+  expect(isAnswered).toBe(true)
+})
+
 it('refuses a configuration whose expressions do not parse, and keeps the old one', async () => {
   const { manager } = setUp()
   await manager.apply(options(group('g', [record('a', 'x')])))
