@@ -10,7 +10,7 @@ export class Dispatcher {
   readonly tree: Route
   readonly #routes: ReadonlyMap<Route, RouteActor>
 
-  /** @param before the dispatcher that is replaced by a reload. Groups of unchanged routes keep their alerts and their schedule. */
+  /** @param before the dispatcher that a reload replaces. Routes with the same position, matchers and receiver keep their schedules. */
   constructor(tree: Route, deps: RouteDependencies, before: Dispatcher | null) {
     this.tree = tree
     const old = new Map(Array.from(before === null ? [] : before.#routes.values(), (actor) => [actor.route.id, actor]))

@@ -5,7 +5,7 @@ import { fromPromise, setup } from 'xstate'
 export interface RouteWork {
   /** Time until the next group is due; null if there is none. */
   untilDueMs(): number | null
-  /** Starts a flush for each group that is due, and returns at once. */
+  /** Starts flushes for a limited number of the groups that are due, and returns at once. */
   flushDue(): void
   /** Resolves when all flushes have ended. Never rejects. */
   drained(): Promise<void>

@@ -7,7 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Alert, SentAlert } from '../../src/rules/alerting-rule.ts'
 
 const subject = 'hive.alerts'
-/** A character takes up to three bytes, and NATS accepts 1 MiB by default. */
+/** The size limit of one update. A character takes up to three bytes, and NATS accepts messages of 1 MiB by default. */
 const messageCharactersMax = 100_000
 const alertCharacters = 100
 /** The size limit for the result of `all`, which is stored as one NATS message. */

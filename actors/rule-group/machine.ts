@@ -14,7 +14,7 @@ export interface GroupWork {
   restore(): Promise<void>
   /** The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage is unavailable. */
   lastSlot(sinceMs: number): Promise<number | null>
-  /** Counts slots that passed while an evaluation took too long. */
+  /** Counts slots that were skipped, for example because an evaluation took too long. */
   missed(slots: number): void
   /** Ends a running evaluation before its next rule. */
   stop(): void
@@ -77,7 +77,7 @@ const lookupRetryMs = 1_000
  *   lookingBack, if another node had the group ──▶ waiting ──slots have passed──▶ lookingBack
  *   waiting ──slot──▶ evaluating ──done──▶ waiting          evaluating ──second time, if requested──▶ restoring ──done──▶ waiting
  *   waiting ──evaluate──▶ answering: one additional evaluation ──done──▶ waiting
- *   stop: at once from lookingBack and waiting; from evaluating and restoring when they are done       ──▶ stopped (final)
+ *   stop: at once from lookingBack and waiting; from evaluating, answering and restoring when they are done ──▶ stopped (final)
  */
 export const ruleGroup = setup({
   types: {

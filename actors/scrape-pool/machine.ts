@@ -8,7 +8,7 @@ export type PoolEvent =
   | { type: 'sync'; groups: readonly TargetGroup[] }
   | { type: 'reload'; job: JobSupplies }
   | { type: 'dissolve' }
-  /** From the work, if the pool has more to do; and back to it, after other work of the thread has run. */
+  /** The `work` actor sends `paused` if a sync is unfinished. It gets `resume` after other work of the thread has run. */
   | { type: 'paused' | 'resume' }
 
 /** `groups` returns the latest target groups from discovery. `isRestart` is true if the machine restarts after a failure. */

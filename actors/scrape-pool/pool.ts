@@ -121,7 +121,7 @@ export class ScrapePool {
         targets += group.targets.length
         found = this.#populate(group)
       }
-      // At once, so that the targets of other nodes are garbage while it is still cheap to collect
+      // The targets of other nodes are dropped right after relabelling, because short-lived objects are cheap to garbage-collect.
       if (share !== null) found.divide(shareChanges(), isOwn, handOver)
       relabelled.push(found)
     }
@@ -168,7 +168,7 @@ export class ScrapePool {
     this.#populated = new WeakMap()
     metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
     this.sync(this.#groups)
-    // The HTTP client and the failure log of the previous configuration are closed now
+    // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get the new ones.
     if (this.#syncing !== null) for (const { scrape } of this.#active.values()) scrape.reconfigure(job, scrape.target)
     metrics.reloadLength.labels(labelOfInterval(job.options.intervalMs)).observe((clock.monotonicMs() - startMs) / 1000)
   }

@@ -48,7 +48,7 @@ export class RelabelledGroup {
     return this.#own
   }
 
-  /** Those of all nodes. */
+  /** The number of targets of all nodes, including duplicates. */
   get targetCount(): number {
     return Math.max(this.#own.length, this.#shared.length)
   }
@@ -90,7 +90,7 @@ export class RelabelledGroup {
   }
 }
 
-/** Kubernetes has a group for each pod, so the spare room of small arrays adds up. */
+/** Copies a list without its spare capacity, which adds up because Kubernetes has a group for each pod. */
 function compact<T>(list: readonly T[]): readonly T[] {
   return list.length === 0 ? none : list.slice()
 }

@@ -54,7 +54,7 @@ export class Broadcasts {
     return packets
   }
 
-  /** Drops the oldest messages if there are more than `most`. @returns the number of dropped messages */
+  /** Drops messages beyond `most`, first those that were sent most often. @returns the number of dropped messages */
   prune(most: number): number {
     let surplus = this.size - most
     const pruned = Math.max(0, surplus)

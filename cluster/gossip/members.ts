@@ -186,7 +186,7 @@ export class Members {
   /** Counts another member's suspicion, which shortens the timeout. Returns false if it was already counted, or enough have been. */
   #confirm(entry: Entry, suspicion: Suspicion, from: string): boolean {
     const { wanted, leastMs, startMs } = suspicion
-    const count = suspicion.from.size // the first does not confirm itself
+    const count = suspicion.from.size // the confirmations including this one, because the first suspicion is not a confirmation
     if (count > wanted || suspicion.from.has(from)) return false
     suspicion.from.add(from)
     const part = Math.log(count + 1) / Math.log(wanted + 1)

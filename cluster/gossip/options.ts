@@ -20,7 +20,7 @@ export type GossipOptions = Readonly<{
   probeTimeoutMs: number
   probeIntervalMs: number
   settleTimeoutMs: number
-  /** 0 = never try again. */
+  /** With 0, lost members are not tried again, but configured peers still are. */
   reconnectIntervalMs: number
   /** For how long to try to reconnect to a lost peer; 0 for no limit. */
   reconnectTimeoutMs: number
