@@ -35,6 +35,8 @@ const spooledPauseMs = 250
 const sealBytesMax = limits.batchBytes * 4
 /** The most samples of one series that are added in one go, so that the size of the record is checked often enough. */
 const runMax = 4096
+/** Only records without samples release refs. Under steady load there are none, so one is inserted after this many records. */
+const releaseEveryRecords = 16
 /** Limits how often a shard rewinds while two nodes of a hive disagree about the time. */
 const forcedCheckEveryMs = 30_000
 
@@ -335,6 +337,8 @@ export class LogAppender implements Appender {
     outbox.isDue = false
     outbox.lateMs = 0
     outbox.histograms = 0
+    if (outbox.released.length === 0) outbox.releasedAt = outbox.sequence
+    else if (outbox.sequence - outbox.releasedAt >= releaseEveryRecords) this.#seal(outbox)
   }
 
   /** Moves the announcements to records of their own. Those carried over from several failed records may be too large for one record. */

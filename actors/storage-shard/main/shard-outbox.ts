@@ -32,6 +32,8 @@ export interface ShardOutbox {
   /** How far the samples of the record being built may be behind the shard's newest sample. */
   lateMs: number
   released: number[]
+  /** The sequence of the last record after which no ref was waiting to be released. */
+  releasedAt: number
   readonly queue: Sealed[]
   sending: boolean
   /** The record that has left the queue and is not durable yet. */
@@ -79,6 +81,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     histograms: 0,
     lateMs: 0,
     released: [],
+    releasedAt: 0,
     queue: [],
     sending: false,
     inFlight: null,

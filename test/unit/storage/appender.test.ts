@@ -86,3 +86,29 @@ it.each(['is overdue', 'is overtaken', 'is that of a partial copy'])(
     expect(await outcomes).toMatchObject([{ reason: { code: 'UNAVAILABLE' } }, { value: { appended: 1 } }])
   },
 )
+
+it('releases refs under a load that puts samples into every record', async () => {
+  const clock = simulatedClock(1_000)
+  const released: number[] = []
+  let records = 0
+  const log = {
+    async append(_: number, bytes: Uint8Array): Promise<AppendOutcome> {
+      await clock.sleep(10)
+      released.push(...decodeWriteBatch(bytes).released)
+      appender.applied(0, ++records, null)
+      return { kind: 'ok', offset: records }
+    },
+  }
+  const appender = new LogAppender({ log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30 })
+  const handles = Uint32Array.of(appender.open(labelsFromObject({ i: 'kept' })))
+  const ended: number[] = []
+  // Two appends arrive during each write to the log, and each ends a series.
+  for (let i = 0; i < 200; i++) {
+    ended.push(appender.open(labelsFromObject({ i: String(i) })))
+    void appender.append({ length: 1, handles, values: Float64Array.of(1), times: null, timeMs: i })
+    appender.release(ended.at(-1)!)
+    await clock.advance(5)
+  }
+  expect(released.length).toBeGreaterThan(150)
+  expect(released).toEqual(ended.slice(0, released.length))
+})
