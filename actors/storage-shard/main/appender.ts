@@ -210,6 +210,7 @@ export class LogAppender implements Appender {
         outbox.builder.cutStaleSeries()
       }
       pending.sealed = true
+      pending.settle()
       this.#schedule(false)
     })
   }

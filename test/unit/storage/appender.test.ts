@@ -112,3 +112,13 @@ it('releases refs under a load that puts samples into every record', async () =>
   expect(released.length).toBeGreaterThan(150)
   expect(released).toEqual(ended.slice(0, released.length))
 })
+
+it('resolves a request to cut stale series that selects no shard', async () => {
+  const clock = simulatedClock(1_000)
+  const log = { append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: 1 }) }
+  const appender = new LogAppender({ log, clock, shards: 2, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30 })
+  let isResolved = false
+  void appender.cutStaleSeries(() => false).then(() => (isResolved = true))
+  await clock.advance(60_000)
+  expect([isResolved, appender.activeAppends]).toEqual([true, 0])
+})
