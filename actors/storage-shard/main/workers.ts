@@ -66,6 +66,8 @@ interface Running {
   readonly leaving: Map<number, () => void>
   readonly outbox: WorkerOutbox
   worker: RunningWorker | null
+  /** After a crash, the worker is `waiting` for its restart, and then `recovering` until its shards have caught up. */
+  restart: 'waiting' | 'recovering' | null
   startedMs: number
   /** The number of consecutive crashes, for the back-off. */
   failures: number
@@ -109,6 +111,7 @@ export class StorageWorkers {
         leaving: new Map(),
         outbox: new WorkerOutbox(options.clock, (records, transfer) => this.#send(running, { kind: 'records', records }, transfer)),
         worker: null,
+        restart: null,
         startedMs: 0,
         failures: 0,
         headBytes: 0,
@@ -144,6 +147,7 @@ export class StorageWorkers {
 
   async #start(running: Running): Promise<void> {
     const { compute, entry, setup } = this.#options
+    running.startedMs = this.#options.clock.monotonicMs()
     const shards = [...running.shards.keys()]
     const opened = Array.from(running.shards.values(), (held) => new Promise<void>((resolve) => (held.onOpened = resolve)))
     const worker = await compute.start(
@@ -160,12 +164,12 @@ export class StorageWorkers {
     )
     if (this.#stopping) return worker.end()
     running.worker = worker
-    running.startedMs = this.#options.clock.monotonicMs()
     worker.onMessage((message) => {
       noteWork('storage answer', (message as FromWorker).kind)
       this.#heard(running, message as FromWorker)
     })
     await Promise.all(shards.map((shard, i) => this.#catchUp(running, shard, opened[i]!)))
+    if (running.worker === worker) running.restart = null
   }
 
   /** Resolves when a shard has applied all records that its log contained when it was opened. */
@@ -519,8 +523,12 @@ export class StorageWorkers {
     const delayMs = Math.round(backOffMs(restartDefault, running.failures++, random))
     this.restarts++
     this.#options.logger.error({ worker: running.index, why, delayMs }, 'a storage worker ended and is started again')
+    running.restart = 'waiting'
     clock.after(delayMs, () => {
-      this.#start(running).catch((thrown: unknown) => this.#exited(running, String(thrown)))
+      if (this.#stopping) return
+      running.restart = 'recovering'
+      // A worker that ends before it is ready also reports its exit, which has then scheduled the next start.
+      this.#start(running).catch((thrown: unknown) => running.restart === 'waiting' || this.#exited(running, String(thrown)))
     })
   }
 

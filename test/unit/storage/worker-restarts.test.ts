@@ -1,0 +1,47 @@
+// What happens between the death of a storage worker and the end of its recovery.
+import { expect, it } from 'vitest'
+import { seededRng } from '../../../src/base/rng.ts'
+import type { Compute, WorkerEntry } from '../../../src/ports/compute.ts'
+import { simulatedCompute } from '../../../src/ports/simulated/compute.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { openSeries, readAll, StorageModel } from '../../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
+
+/** A storage with one worker and some samples. The next `failing` starts of a worker fail. */
+async function begin() {
+  const inner = simulatedCompute(1)
+  const starts = { count: 0, failing: 0, onReady: (): void => {} }
+  const dying: WorkerEntry['inline'] = () => Promise.reject(new Error('out of memory'))
+  const compute: Compute = {
+    workersDefault: 1,
+    async start(entry, setup, onExit) {
+      starts.count++
+      const worker = await inner.start(starts.failing-- > 0 ? { ...entry, inline: dying } : entry, setup, onExit)
+      // Messages of a real thread are delivered in a later turn of the event loop than the notice that it is ready.
+      return { ...worker, onMessage: (handler) => void world.clock.after(0, () => (starts.onReady(), worker.onMessage(handler))) }
+    },
+  }
+  const options = { ...smallWorld, workers: 1, compute, snapshotTailUs: 1e9 }
+  const world = new StorageWorld(simulatedDisk(seededRng(3)), 1_699_999_920_000, options)
+  const storage = (await world.open())!
+  const model = new StorageModel()
+  await model.append(world, storage, openSeries(storage, ['a', 'bb']), world.clock.nowMs())
+  inner.kill(1, 'out of memory')
+  return { world, storage, model, starts }
+}
+
+it('starts one worker, after longer and longer waits, if restarts fail', async () => {
+  const { world, storage, model, starts } = await begin()
+  starts.failing = 8
+  await world.clock.advance(150_000)
+  expect(starts.count).toBe(10)
+  expect(world.errors.map((line) => Number(/"delayMs":(\d+)/.exec(line)![1])).at(-1)).toBeGreaterThanOrEqual(30_000)
+  expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
+})
+
+it('starts no worker after the storage is closed', async () => {
+  const { world, storage, starts } = await begin()
+  await world.run(storage.close())
+  await world.clock.advance(60_000)
+  expect(starts.count).toBe(1)
+})
