@@ -545,7 +545,9 @@ export class StorageWorkers {
     transfer: readonly ArrayBuffer[] = [],
   ): Promise<A> {
     const running = this.#running[worker]!
-    if (running.worker === null) return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
+    // A recovering worker lacks samples. In a hive it still takes requests, because a split during the replay needs them.
+    if (running.worker === null || (running.restart !== null && this.#options.others === undefined))
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
     // the request may need samples or series from records that are still deferred
     if (shards !== null) this.sendDeferred(shards)
     const reservation = reservationOf(signal)

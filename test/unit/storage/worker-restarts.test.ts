@@ -45,3 +45,12 @@ it('starts no worker after the storage is closed', async () => {
   await world.clock.advance(60_000)
   expect(starts.count).toBe(1)
 })
+
+it('refuses reads until a restarted worker has replayed the log', async () => {
+  const { world, storage, model, starts } = await begin()
+  let early: Promise<unknown> | undefined
+  starts.onReady = () => void (early = readAll(storage).catch((thrown: unknown) => thrown))
+  await world.clock.advance(1_000)
+  expect(await early).toMatchObject({ code: 'UNAVAILABLE' })
+  expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
+})
