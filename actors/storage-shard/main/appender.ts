@@ -123,7 +123,7 @@ export class LogAppender implements Appender {
     return modulus > (this.#options.firstShards ?? this.#options.shards) ? markModulus(bytes, modulus) : bytes
   }
 
-  /** Series are exempt from limits, unless they are opened through `lingering` or `receiving`. */
+  /** By default the series is exempt from limits. The appenders from `lingering` and `receiving` have other defaults. */
   open(labels: Labels, isExempt = true): SeriesHandle {
     this.#labels.length = 0
     encodeLabels(labels, this.#labels)
@@ -420,9 +420,9 @@ export class LogAppender implements Appender {
     for (;;) {
       if (outbox.queue.length === 0) {
         const { isDue, builder, open, shard } = outbox
-        // only now does the log know of every record that it may have to send again
+        // `resendsFrom` only knows the records that were passed to the log, so the open series are tidied when the queue is empty
         if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
-        // a record with samples does not release refs, so pending releases follow at once in a record of their own
+        // a record with samples does not release refs, so pending releases get a record of their own if no samples are waiting
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.#seal(outbox)
       }

@@ -54,7 +54,7 @@ export async function splitReplica(
   while (parent.modulus < modulus && !isOver())
     await insist(async () => {
       const child = shard + parent.modulus
-      // Left by a split that a crash has interrupted. The parent may have received more records since.
+      // An unlisted child was left by a split that a crash interrupted. It is made again, because the parent may have newer records.
       if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
       if (isOver()) return
       const isWanted = !workers.holds(child) && !others.isMoving(child)

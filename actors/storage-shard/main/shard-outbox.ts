@@ -41,7 +41,7 @@ export interface ShardOutbox {
   /** Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger. */
   isDue: boolean
   sequence: number
-  /** Like the lists of released refs, this is shared with the shards that split off. */
+  /** The lowest ref that was never used. Like `freeRefs` and `quarantinedRefs`, it is shared with the shards that split off. */
   readonly unusedRefs: { first: number }
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
@@ -121,7 +121,7 @@ export function childOutbox(parent: ShardOutbox, child: number, modulus: number,
  * to the old series. So a ref is not reused while records of a writer that has since exited can still arrive.
  */
 const restMs = 900_000
-/** After this time, the acks have said whether a released ref was refused. It then stands for no series, and needs no rest. */
+/** After this time, the acks have said whether a limit refused a released ref. A refused ref names no series, so it is reused at once. */
 const siftAfterMs = 5_000
 
 /** A ref for a new series. */

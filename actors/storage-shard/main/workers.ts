@@ -215,7 +215,7 @@ export class StorageWorkers {
     return this.#workerOf(shard).shards.get(shard)?.applied ?? 0
   }
 
-  /** Offset of the last record that a shard has received, and may not have applied yet. */
+  /** Offset of a shard's newest deferred record, or else of its last applied one. Records that the worker has yet to ack do not count. */
   receivedTo(shard: number): number {
     return this.#workerOf(shard).outbox.newestWaiting(shard) ?? this.appliedTo(shard)
   }
@@ -258,7 +258,7 @@ export class StorageWorkers {
   /**
    * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that first offset.
    * Resolves when the shard has caught up.
-   * @param modulus that of an empty shard.
+   * @param modulus the least modulus that the shard gets; an empty shard has no snapshot to take it from.
    */
   async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
     const running = this.#workerOf(shard)
@@ -304,7 +304,7 @@ export class StorageWorkers {
 
   /**
    * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log from there.
-   * @param offset that of the replica's last record.
+   * @param offset the offset of the replica's last record.
    */
   async #join(running: Running, log: ReadableLog, shard: number, offset: number): Promise<void> {
     const held = running.shards.get(shard)
@@ -408,7 +408,7 @@ export class StorageWorkers {
     return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
   }
 
-  /** Splits a shard before a record, and forwards that. Resolves with false if the shard was closed meanwhile. */
+  /** Splits a shard, and then forwards the record that caused this. Resolves with false if the shard was closed meanwhile. */
   async #split(running: Running, held: HeldShard, shard: number, record: LogRecord): Promise<boolean> {
     const { clock, logger, others } = this.#options
     const { worker } = running

@@ -19,7 +19,7 @@ export type LimitRefusals = { cause: LimitCause; samples: number; lastMs: number
 
 const exempt = 0
 const ownPrefix = 'promhive_'
-/** The canonical bytes of such a name. The byte at `ownLengthAt` is the length of the whole name. */
+/** The canonical bytes of a metric name with this prefix. The byte at `ownLengthAt` is the name's length, so comparisons skip it. */
 const ownBytes = labelBytes(['__name__', ownPrefix])
 const ownLengthAt = '__name__'.length + 1
 

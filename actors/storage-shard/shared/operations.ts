@@ -119,7 +119,7 @@ export const operations = {
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   status: operation<null, WorkerStatus>('status'),
   cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
-  /** The same with a scope, which older versions do not know. */
+  /** Like `cardinality`, with a scope. It has its own name so that older versions fail the request instead of ignoring the scope. */
   scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),
   /** When the metrics with these names were last read. */
   queriedMetrics: operation<readonly string[], QueriedResponse>('queriedMetrics'),

@@ -9,7 +9,7 @@ export const refusedBesideFloat = 16
 export const refusedBesideHistogram = 17
 /** Outcome of samples whose ref was not announced to this replica. */
 export const unannounced = 18
-/** A newer incarnation has superseded the record's publisher, so all of the record is refused. That one's epoch takes the index's place. */
+/** The whole record is refused, because a newer incarnation has superseded its publisher. The entry has the newer epoch as its index. */
 export const superseded = 19
 /** Precedes the first sample that a limit refuses. The length of the cause's JSON takes the index's place, and the JSON follows. */
 const describesCause = 20
@@ -37,7 +37,7 @@ export class OverLimitList {
   readonly #refusals: number[]
   readonly #causeOf: (id: number) => LimitCause
   readonly #codes = new Map<number, number>()
-  /** The JSON of the causes, by code. Forgotten causes all have the same, so the number of entries is bounded. */
+  /** The JSON of the causes, by code. All forgotten causes share one entry, so the number of entries is bounded. */
   readonly #described: string[] = []
 
   constructor(refusals: number[], causeOf: (id: number) => LimitCause) {
