@@ -226,13 +226,15 @@ export class Feed {
   /** Handles a JetStream status message about the open pull request. */
   #onStatus(round: Round, code: number, description: string): void {
     if (code === 100) return // a heartbeat
+    // The last record of the batch has already caused the next request. A second one would take another permit and leak the first.
+    if (code === 409 && /batch completed/i.test(description)) return
     const { link } = this.#options
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
     if (allowed < link.portionRecordsMax) {
       link.portionRecordsMax = Math.max(1, allowed)
       return void this.#request(round)
     }
-    if (code === 408 || (code === 409 && /max ?bytes|batch completed/i.test(description))) return void this.#request(round)
+    if (code === 408 || (code === 409 && /max ?bytes/i.test(description))) return void this.#request(round)
     // Any other status means that the consumer was deleted or is moving to another server.
     const { clock } = link.options
     round.left = 0
