@@ -34,6 +34,8 @@ export class Streams {
   readonly #link: NatsLink
   /** Streams that are known to exist or are being created, so that not every append has to check. */
   readonly #ensured = new Map<string, Promise<void>>()
+  /** Streams whose replicas and size limit this process has compared with its own settings. */
+  readonly #compared = new Set<string>()
 
   constructor(link: NatsLink) {
     this.#link = link
@@ -43,7 +45,7 @@ export class Streams {
   async state(name: string): Promise<StreamState | null> {
     try {
       const { state } = await this.#link.request(({ streams }) => streams.info(name))
-      this.#ensured.set(name, Promise.resolve())
+      if (this.#compared.has(name)) this.#ensured.set(name, Promise.resolve())
       return state
     } catch (thrown) {
       if (errorCodeOf(thrown) === streamNotFound) {
@@ -92,10 +94,9 @@ export class Streams {
         const found = await orNull(streams.info(name))
         if (found !== null && (found.cluster === undefined || (found.cluster.leader ?? '') !== '')) {
           await this.#resize(found, wanted.max_bytes)
-          if (found.config.num_replicas >= replicas) return
-          // More replicas were configured since the stream was created.
-          await streams.update(name, { num_replicas: replicas })
-          return logger.info({ stream: name, replicas, before: found.config.num_replicas }, 'A stream gets more replicas')
+          await this.#addReplicas(found, replicas)
+          this.#compared.add(name)
+          return
         }
         if (clock.monotonicMs() - startMs > makeMsMax) throw why
         if (found === null && !mayBeMade) {
@@ -133,6 +134,19 @@ export class Streams {
         )
       this.#link.fullStorage.noteRejection(messageOf(thrown))
       throw unavailable(`make the stream ${name}`, thrown)
+    }
+  }
+
+  /** Applies a number of replicas that was raised since the stream was created. If that fails, the stream works with those that it has. */
+  async #addReplicas({ config }: StreamInfo, replicas: number): Promise<void> {
+    if (config.num_replicas >= replicas) return
+    const { logger } = this.#link.options
+    const fields = { stream: config.name, replicas, before: config.num_replicas }
+    try {
+      await this.#link.manager.streams.update(config.name, { num_replicas: replicas })
+      logger.info(fields, 'A stream gets more replicas')
+    } catch (thrown) {
+      logger.warn({ ...fields, err: messageOf(thrown) }, 'Cannot give a stream more replicas: the next start tries again')
     }
   }
 
