@@ -39,7 +39,7 @@ import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
-import { OwnWork } from './work-share.ts'
+import { OwnWork, type Restart } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
@@ -418,7 +418,11 @@ export class NodeMembership implements Membership {
     // A superseded process that has not noticed yet says nothing about its node.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
     const checksum = this.configurationOf(number)
+    const lastSignMs = this.#liveness.lastSignMs(number)
     this.#liveness.hear(heartbeat)
+    // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are made up for.
+    if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
+      this.#assignWork({ node: number, stoppedMs: lastSignMs - unwrittenMs })
     if (this.#liveness.sharesByChecksum(number) && ![checksum, ''].includes(heartbeat.configuration)) this.#yieldToOlder(number)
     if (this.#life.state === 'joining' && revision >= this.#joinedRevision && isEstablished(this.table, number))
       this.#life.send({ type: 'admitted' })
@@ -513,13 +517,13 @@ export class NodeMembership implements Membership {
     this.#assignWork()
   }
 
-  #assignWork(): void {
+  #assignWork(restart?: Restart): void {
     const candidates = this.#candidates.map((number) => ({
       number,
       inventory: this.#inventories.of(number),
       failingJobs: number === this.number ? this.#known.failingJobs() : this.#liveness.failingJobsOf(number),
     }))
-    this.work.update({ slots: this.table.work, candidates }, (node) => this.#stoppedMs(node))
+    this.work.update({ slots: this.table.work, candidates }, (node) => this.#stoppedMs(node), restart)
   }
 
   /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */

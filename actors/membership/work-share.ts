@@ -14,6 +14,9 @@ const movingMs = 10_000
 /** Missed work is made up for if it begins this soon after a move. Targets may take a while to be discovered. */
 const historyMs = 60_000
 
+/** A node that has restarted too quickly to become unresponsive, and the wall time at which its previous process stopped working. */
+export type Restart = Readonly<{ node: NodeId; stoppedMs: number }>
+
 type PastAssignment = {
   readonly assignment: Assignment
   /** When it was replaced, by the monotonic and the wall clock. */
@@ -21,6 +24,8 @@ type PastAssignment = {
   readonly endWallMs: number
   /** For each of its candidates, the wall time at which it stopped working; Infinity if it worked until the end. */
   readonly stoppedMs: ReadonlyMap<NodeId, number>
+  /** The restart that ended it. The handover still applies, because the previous process may be running on another machine. */
+  readonly restart: Restart | undefined
   isHandingOver: boolean
 }
 
@@ -50,7 +55,9 @@ export class OwnWork implements WorkShare {
 
   missedFromMs(item: WorkItem): number {
     const last = this.#lastElsewhere(item, historyMs)
-    return last === undefined ? Infinity : Math.min(last.endWallMs, last.stoppedMs.get(ownerOf(last.assignment, item)) ?? Infinity)
+    if (last === undefined) return Infinity
+    const owner = ownerOf(last.assignment, item)
+    return Math.min(last.endWallMs, last.stoppedMs.get(owner) ?? Infinity, last.restart?.node === owner ? last.restart.stoppedMs : Infinity)
   }
 
   isMoving(item: WorkItem): boolean {
@@ -73,7 +80,7 @@ export class OwnWork implements WorkShare {
    * Does nothing if the assignment is unchanged.
    * @param stoppedMs the wall time at which a node stopped working; Infinity if it works.
    */
-  update(next: Assignment, stoppedMs: (node: NodeId) => number = () => Infinity): void {
+  update(next: Assignment, stoppedMs: (node: NodeId) => number = () => Infinity, restart?: Restart): void {
     const assignment = this.#current
     if (isSameList(assignment.slots, next.slots) && isSameList(assignment.candidates, next.candidates, isSameCandidate)) return
     const ended: PastAssignment = {
@@ -81,6 +88,7 @@ export class OwnWork implements WorkShare {
       endMs: this.#clock.monotonicMs(),
       endWallMs: this.#clock.nowMs(),
       stoppedMs: new Map(assignment.candidates.map(({ number }) => [number, stoppedMs(number)])),
+      restart,
       isHandingOver: true,
     }
     this.#past = [...this.#past.filter(({ endMs }) => ended.endMs - endMs < historyMs), ended]

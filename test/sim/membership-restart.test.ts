@@ -1,0 +1,51 @@
+// A node that restarts within seconds is never unresponsive. The scrapes that were due meanwhile must still be made up for.
+import { expect, it } from 'vitest'
+import { seededRng } from '../../src/base/rng.ts'
+import { silentLogger } from '../../src/base/logger.ts'
+import { simulatedClock } from '../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { simulatedNats } from '../../cluster/simulated/nats.ts'
+import { taskItem } from '../../cluster/placement/work-owner.ts'
+import { NodeMembership } from '../../actors/membership/node-membership.ts'
+
+it.each([
+  ['shuts down', 3_000, 2_000],
+  ['crashes', 3_000, 2_000],
+  ['shuts down', 1_200, 100],
+  ['shuts down', 8_000, 2_000],
+])('the stand-in for a node that %s for %i ms makes up for all of that time', async (how, downMs, openingMs) => {
+  const rng = seededRng(1)
+  const clock = simulatedClock(1.7e12)
+  const nats = simulatedNats(clock, rng.fork())
+  const disks = { a: simulatedDisk(rng.fork(), () => clock.nowMs()), b: simulatedDisk(rng.fork(), () => clock.nowMs()) }
+  const start = async (name) => {
+    const connection = nats.connect(name)
+    const options = { directory: 'data', hive: 'h', name, zone: '', address: `http://${name}`, shards: 1, copies: 2, setDataAside: null }
+    const { table, bus } = connection
+    const deps = { table, bus, clock, random: simulatedRandom(rng.below(1e9)), disk: disks[name], logger: silentLogger }
+    let node = null
+    void NodeMembership.open(options, deps).then((opened) => (node = opened))
+    while (node === null) await clock.advance(20)
+    // The configuration is applied when the storage is open.
+    await clock.advance(openingMs)
+    node.configure('one')
+    return { node, connection }
+  }
+  const a = await start('a')
+  const b = await start('b')
+  await clock.advance(90_000)
+  const item = { ...taskItem(''), keyHash: a.node.table.work.indexOf(b.node.number) }
+  let missedFromMs = null
+  a.node.work.onChange(() => a.node.work.isOwn(item) && (missedFromMs ??= a.node.work.missedFromMs(item)))
+
+  const stoppedMs = clock.nowMs()
+  if (how === 'shuts down') b.node.endWork()
+  b.node.stop()
+  b.connection.close()
+  await clock.advance(downMs)
+  await start('b')
+  await clock.advance(1_000)
+  expect(missedFromMs).not.toBeNull()
+  expect(missedFromMs - stoppedMs).toBeLessThanOrEqual(0)
+})
