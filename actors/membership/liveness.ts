@@ -17,7 +17,7 @@ export type Heartbeat = Readonly<{
   number: NodeId
   /** Checksum of the configuration in use; '' if the node takes no work. Older versions omit the field. */
   checksum?: string
-  /** Older versions send their checksum here, and share work only with nodes that send the same. So newer ones repeat theirs. */
+  /** The checksum for release 0.1, which shares work only with nodes that send the same. Newer nodes send that of a 0.1 node, if any. */
   configuration: string
   /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
   unseen?: readonly string[]

@@ -142,7 +142,7 @@ export class NodeMembership implements Membership {
     return this.#life.hasTag('admitted')
   }
 
-  /** The epoch is the time in seconds, unless that is not above all known epochs. The claim in the table follows as soon as NATS allows. */
+  /** The new epoch is above the time in seconds and above all known epochs. It is written to the table as soon as NATS is available. */
   incarnate(newest: number, hasEnded: boolean): number {
     const { disk, clock, random } = this.#deps
     const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
@@ -403,9 +403,7 @@ export class NodeMembership implements Membership {
     this.bus.publish(heartbeatSubject, { body: heartbeat })
   }
 
-  /**
-   * The checksum of this node's configuration; '' if it takes no work, because it is fenced or its clock is wrong.
-   */
+  /** The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong clock. */
   get #shared(): string {
     return this.fence !== null || this.#liveness.isClockOff ? '' : this.#configuration
   }
@@ -480,15 +478,15 @@ export class NodeMembership implements Membership {
     return this.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
   }
 
-  /** An older node would do all of this node's work too, unless it hears its own checksum. */
+  /** A node of release 0.1 shares work only with nodes that send the same checksum, so this node sends that node's checksum to it. */
   get #configurationForOlder(): string {
     const older = this.#candidates.find((node) => this.#liveness.sharesByChecksum(node))
     return older === undefined || this.#shared === '' ? this.#shared : this.configurationOf(older)!
   }
 
   /**
-   * An older node that has loaded a configuration does all work until it hears its new checksum from the others. Passing through that
-   * assignment makes this node pause its rule groups for one handover.
+   * After a reload, a node of release 0.1 does all work until the others send its new checksum. This node assigns all work to it and
+   * takes its own back at once, which pauses its rule groups for one handover, so that they do not run on both nodes.
    */
   #yieldToOlder(node: NodeId): void {
     this.#sendHeartbeat()

@@ -1,11 +1,13 @@
 // The names of a hive's subjects and streams. All contain the hive's name, so that several hives can share NATS servers:
 //   promhive.<hive>.log.<shard>      records of a shard, stored in the stream promhive-<hive>-log-<shard>
 //   promhive.<hive>.table            the table, stored in the stream promhive-<hive>-table
+//   promhive.<hive>.news.table       a node has changed the table
 //   promhive.<hive>.sent.<shard>     progress of remote write in a shard, stored in the stream promhive-<hive>-sent
 //   promhive.<hive>.sent.alerts      firing alerts, stored in the same stream
 //   promhive.<hive>.full             JetStream has rejected a write of a node for lack of storage
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          responses of other nodes
+//   promhive.<hive>.order.…          flow control and cancellation of these responses
 //   promhive.<hive>.inbox.…          responses of NATS itself
 // In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share records. Hives that release
 // 0.1 founded have no id there. The table has none either: it is where nodes find their hive.

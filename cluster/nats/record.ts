@@ -22,7 +22,7 @@ export function encodeRecord(record: Uint8Array, publisher: number, sequence: nu
   return bytes
 }
 
-/** Decodes a record into a new buffer, which can be transferred. Returns a description of the problem if the message is invalid. */
+/** Decodes a record, or returns why it is invalid. The record may share memory with other messages, because `slice` copies no Buffer. */
 export function decodeRecord(offset: number, message: Uint8Array): LogRecord | string {
   if (message.length < recordHeadBytes) return `it has ${message.length} bytes`
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength)
