@@ -108,20 +108,20 @@ export class BlockCut {
   }
 
   /**
-   * Writes the series in the shard's `retiring` to blocks, one per window. Then drops them from the head, except for those that were
-   * announced again meanwhile. `offset` is that of the record that requested this. With `kind` it determines the names of the blocks,
-   * so both together must always stand for the same series.
+   * Writes the `stale` series to blocks, one per window. Then drops those from the head that are still in the shard's `retiring`.
+   * `offset` is that of the record that requested this. With `kind` it determines the names of the blocks. A replay of that record finds
+   * the blocks by name and drops all `stale` series, so the blocks must also have the series that were announced again meanwhile.
    */
   *staleSeries(
     shard: Shard,
+    stale: ReadonlySet<number>,
     offset: number,
     { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1],
     kind = 'stale series',
   ): Steps {
-    const retiring = shard.retiring!
     for (;;) {
       const version = versionOf([shard])
-      const mine = (yield* membersOf([shard])).filter((series) => retiring.has(series))
+      const mine = (yield* membersOf([shard])).filter((series) => stale.has(series))
       let oldest = Infinity
       let newest = -Infinity
       for (const series of mine) {
@@ -135,9 +135,7 @@ export class BlockCut {
         const ulid = blockUlid(shard.id, start, end, kind, offset)
         if (present(ulid)) continue
         const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.staleSeries] }
-        whole = yield* this.#write([shard], target, mine, (series) =>
-          retiring.has(series) ? this.#inOrder(shard, series, start, end) : [],
-        )
+        whole = yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
         if (whole) written(ulid)
       }
       yield

@@ -106,15 +106,15 @@ export class HeadCuts {
     const stale = shard.endedSeries()
     if (stale.length === 0) return
     shard.retiring = new Set(stale)
-    this.#deps.jobs.start(name, this.#staleCutSteps(shard, offset), { urgent: true, done: () => (shard.retiring = null) })
+    this.#deps.jobs.start(name, this.#staleCutSteps(shard, new Set(stale), offset), { urgent: true, done: () => (shard.retiring = null) })
     if (replaying) this.#deps.jobs.finish(name)
   }
 
-  *#staleCutSteps(shard: Shard, offset: number): Steps {
+  *#staleCutSteps(shard: Shard, stale: ReadonlySet<number>, offset: number): Steps {
     const started = this.#deps.clock.monotonicMs()
-    const count = shard.retiring!.size
+    const count = stale.size
     try {
-      yield* this.#cut.staleSeries(shard, offset, this.#target(shard))
+      yield* this.#cut.staleSeries(shard, stale, offset, this.#target(shard))
       const seconds = (this.#deps.clock.monotonicMs() - started) / 1000
       this.#deps.metrics.staleDuration.observe(seconds)
       this.#deps.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
@@ -135,7 +135,9 @@ export class HeadCuts {
       const takesAll = isAlone && headBytes(head) * (1 - ended.length / live) > bytesMax
       shard.retiring = new Set(takesAll ? shard.members().filter((series) => !head.outOfOrder.has(series)) : ended)
       try {
-        finishSteps(this.#cut.staleSeries(shard, shard.applied, this.#target(shard), takesAll ? 'all series' : 'ended series'))
+        finishSteps(
+          this.#cut.staleSeries(shard, shard.retiring, shard.applied, this.#target(shard), takesAll ? 'all series' : 'ended series'),
+        )
       } finally {
         shard.retiring = null
         shard.limiter.samplesRemoved(0)
