@@ -315,7 +315,7 @@ export class Shard {
     const series = new Set(this.members())
     for (const one of series) head.holders[one] = 0
     head.removeSeries(series)
-    this.#exemplars.forget(series)
+    this.forget(series)
   }
 
   /** Series that have ended, that no publisher uses and that have no late samples. They are the same on every replica. */
