@@ -38,16 +38,10 @@ export type BlockCompactionDependencies = Readonly<{
 export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
   options: BlockOptions
-  /** Blocks that a compaction is reading. */
-  #compacting: readonly BlockReader[] = []
 
   constructor(deps: BlockCompactionDependencies) {
     this.#deps = deps
     this.options = deps.setup.blocks
-    deps.blocks.beforeForgetting = (block) => {
-      if (!this.#compacting.includes(block)) return
-      for (const job of [compactionJob, cleaningJob]) deps.jobs.cancel(job)
-    }
   }
 
   start(): void {
@@ -82,7 +76,7 @@ export class BlockCompaction {
     return []
   }
 
-  /** Merges blocks into one. If their tombstones change in the meantime, the merge is cancelled and planned again. */
+  /** Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and planned again. */
   *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
     const started = this.#deps.clock.monotonicMs()
     const tombstones = plan.map((block) => block.tombstones)
@@ -95,12 +89,12 @@ export class BlockCompaction {
       undefined,
       this.#filterFor(plan[0]!),
     )
-    this.#compacting = plan
+    const isUnchanged = (block: BlockReader, i: number): boolean =>
+      this.#deps.blocks.get(block.meta.ulid) === block && block.tombstones === tombstones[i]
     this.#deps.metrics.writing++
     try {
-      const made = yield* stepsWhile(steps, () => plan.every((block, i) => block.tombstones === tombstones[i]))
+      const made = yield* stepsWhile(steps, () => plan.every(isUnchanged))
       if (made === null) return 'changed'
-      this.#compacting = []
       const { value: meta } = made
       if (meta !== null) {
         this.#deps.blocks.add(meta.ulid)
@@ -116,7 +110,6 @@ export class BlockCompaction {
       this.#deps.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
       return 'failed'
     } finally {
-      this.#compacting = []
       this.#deps.metrics.writing--
     }
   }

@@ -51,8 +51,6 @@ export class WorkerBlocks {
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error, so that it is logged only once. */
   readonly #broken = new Map<string, string>()
-  /** Called before a block is closed. */
-  beforeForgetting: (block: BlockReader) => void = () => {}
 
   constructor({ disk, views, setup, log, metrics, shards, onChange }: WorkerBlocksDependencies) {
     this.#disk = disk
@@ -214,7 +212,6 @@ export class WorkerBlocks {
 
   /** Stops serving a block. */
   #forget(block: BlockReader): void {
-    this.beforeForgetting(block)
     this.#views.beforeRemoval()
     block.close()
     this.#blocks.delete(block.meta.ulid)

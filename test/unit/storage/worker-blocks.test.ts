@@ -172,3 +172,15 @@ it('writes blocks anew without deleted samples', async () => {
   await cleaned
   expect([served(), present(), read()]).toEqual([['kept'], ['kept'], ['kept']])
 })
+
+it('goes on cleaning tombstones when retention deletes a block that is being merged', async () => {
+  const windows = [0, 1, 2, 3].map((window) => [`w${window}`, 0, window])
+  const { blocks, compaction, deletions, clock, served } = worker([0], windows)
+  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=~', value: 'w0|w3' }], startMs: 0, endMs: 10 * range }])
+  compaction.start()
+  const cleaned = compaction.cleanTombstones().catch(({ message }) => message)
+  await clock.step()
+  blocks.drop([ulidOf('w0')], 'time')
+  await clock.advance(100)
+  expect([await cleaned, served()]).toEqual([undefined, ['w1', 'w2']])
+})
