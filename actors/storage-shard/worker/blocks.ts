@@ -165,7 +165,7 @@ export class WorkerBlocks {
     this.#onChange()
   }
 
-  /** Whether any block has samples in the closed range. */
+  /** Whether the time range of any block overlaps the closed range. */
   overlap(startMs: number, endMs: number): boolean {
     return this.parts().some((part) => part.minTime <= endMs && part.maxTime >= startMs)
   }

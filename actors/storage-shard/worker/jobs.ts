@@ -83,7 +83,7 @@ export class WorkerJobs {
     job.done()
   }
 
-  /** The first urgent job or, while that waits, the first other one. Jobs of the same kind run one after the other. */
+  /** The first urgent job or, while that waits, the first non-urgent one. So at most one of each is in progress. */
   #next(): Job | undefined {
     const urgent = this.#jobs.find((job) => job.urgent)
     if (urgent !== undefined && !urgent.waiting) return urgent

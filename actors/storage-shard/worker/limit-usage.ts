@@ -1,4 +1,4 @@
-// Reports how much of the series limits the shards of a storage worker use. It changes nothing that decides on a series.
+// Reports how much of the series limits the shards of a storage worker use. The report does not affect which series are admitted.
 import { largest } from '../../../src/base/extremes.ts'
 import type { SeriesLimits } from '../../../src/model/series-limits.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
@@ -6,7 +6,7 @@ import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import type { LimitUsage } from '../shared/operations.ts'
 import type { Shard } from './shard.ts'
 
-/** More than are shown, because the fullest groups of all workers need not be the fullest of each. */
+/** A worker reports more groups than users see, because a group that is among the fullest in total may not be so in this worker. */
 const groupsMax = 300
 
 export function limitUsage(head: Head, shards: ReadonlyMap<number, Shard>, { seriesMax, labels }: SeriesLimits): LimitUsage {

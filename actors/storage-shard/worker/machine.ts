@@ -11,6 +11,7 @@ import { setup } from 'xstate'
  *                                                   └──cutEnded──▶ snapshotting
  *   from any state: close ──▶ closed (final), with a last snapshot; abandon ──▶ abandoned (final), when other nodes have the shard
  *
+ * While replaying, `windowPassed` starts a cut only if the shard is far behind, and the state does not change.
  * Records are applied in every state, without waiting for the machine. `snapshotOffsetMs` staggers the snapshots of a worker's shards.
  */
 export const storageShard = setup({

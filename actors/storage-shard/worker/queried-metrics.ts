@@ -8,7 +8,7 @@ import type { Head } from '../../../src/tsdb/head/head.ts'
 import { selectSeries } from '../../../src/tsdb/head/select.ts'
 import type { QueriedResponse } from '../shared/operations.ts'
 
-/** Limits of the names, and of the other selectors, that are remembered; then of the characters in each. */
+/** How many metric names are remembered, how many selectors without a fixed name, and how many characters each may have. */
 const namesMax = 20_000
 const selectorsMax = 200
 const lengthMax = 4_096

@@ -25,7 +25,7 @@ export class SeriesList {
       const key = labelsKey(labels)
       if (found.has(key)) continue
       const bytes = labelSetBytes(labels) + key.length
-      // A request for too many series fails at once, and with its whole size
+      // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it needs in all.
       if (found.size === 0) this.#memory.expect(bytes * Math.min(set.length, this.#seriesMax))
       this.#memory.reserve(bytes)
       found.set(key, labels)

@@ -367,7 +367,7 @@ export class Shard {
 
   /** True once samples span one and a half windows, as in Prometheus: the oldest window can be cut. */
   get windowPassed(): boolean {
-    // A window that began before the first sample gets no more samples earlier than that
+    // When memory is short, the oldest window is cut as soon as it can get no more in-order samples, even if the samples span less.
     if (this.limiter.awaitsCut && this.minTime < this.limiter.usage.keptFromMs) return true
     return this.maxTime - this.minTime > this.head.options.chunkRangeMs * 1.5
   }
@@ -392,7 +392,7 @@ export class Shard {
     const { minValidMs } = bounds
     let { maxTime } = this
     let oldestMs = Infinity
-    // the end of the samples of one series: remote write sends many after each other
+    // The index after the current run of samples with the same ref. Remote write sends many samples of one series in a row.
     let end = 0
     for (let i = 0; i < length;) {
       const ref = refs[i]!

@@ -105,7 +105,7 @@ export class WorkerShards {
         this.#startBehindBlocks(this.#of(given.shard))
         this.#caughtUp.add(given.shard)
         this.#machines.get(given.shard)!.send({ type: 'caughtUp' })
-        // windows are not cut during the replay, so that their blocks do not contain samples that later records delete
+        // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later records delete
         if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
         return
       case 'adopt':

@@ -28,7 +28,8 @@ export type WorkerSnapshotDependencies = Readonly<{
 export class WorkerSnapshots {
   readonly #deps: WorkerSnapshotDependencies
   /**
-   * By shard: the offset of the newest snapshot. The next snapshot trims the log only up to here, so one damaged snapshot loses nothing.
+   * By shard: how far the next snapshot lets the log be trimmed. This is normally the offset of the snapshot before it, so that one damaged
+   * snapshot loses nothing.
    */
   readonly #applied = new Map<number, number>()
   /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
