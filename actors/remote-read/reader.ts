@@ -49,6 +49,7 @@ export class RemoteRead {
   readonly #deps: RemoteReadDependencies
   #endpoints: readonly Endpoint[] = []
   #localStart: Readonly<{ ms: number; askedMs: number }> | null = null
+  readonly #reads = new Set<Promise<unknown>>()
   readonly #inFlight: Numbers
   readonly #total: Numbers
   readonly #durations: HistogramMetric
@@ -85,15 +86,17 @@ export class RemoteRead {
       }
     })
     for (const { name, url } of this.#endpoints) this.#inFlight.labels(name, url).inc(0)
-    // Running queries end with an error, which becomes a warning
-    await Promise.all(before.map(({ client }) => client.close()))
+    const close = (): Promise<unknown> => Promise.allSettled(before.map(({ client }) => client.close()))
+    // Running reads still need the old clients, and a reload must not wait for a slow server
+    if (this.#reads.size > 0) void Promise.allSettled(this.#reads).then(close)
+    else await close()
   }
 
   /** Errors become warnings, unless the query's attempt has ended. */
   async read(wanted: readonly Wanted[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
     const series = wanted.map((): SeriesColumns[] => [])
     const warnings: string[] = []
-    await Promise.all(
+    const reads = Promise.all(
       this.#endpoints.map(async (endpoint) => {
         try {
           const asked = await this.#askedOf(endpoint, wanted)
@@ -108,6 +111,8 @@ export class RemoteRead {
         }
       }),
     )
+    this.#reads.add(reads)
+    await reads.finally(() => this.#reads.delete(reads))
     return { series, warnings }
   }
 

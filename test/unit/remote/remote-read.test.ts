@@ -108,3 +108,49 @@ describe('remote read', () => {
     expect([...columns.values.subarray(0, columns.length)]).toEqual([1, 2, 4])
   })
 })
+
+describe('a reload during a remote read', () => {
+  /** As with real clients, `close` waits for the running request, and later requests are refused. */
+  async function reading() {
+    const [localStart, response] = [Promise.withResolvers<number>(), Promise.withResolvers<void>()]
+    const clients: { isClosed: boolean }[] = []
+    const http: Http = {
+      client: () => {
+        const client = { isClosed: false, running: Promise.resolve() }
+        clients.push(client)
+        return {
+          async request() {
+            if (client.isClosed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
+            await (client.running = response.promise)
+            return { status: 200, headers: {}, body: new Uint8Array(0), wireBytes: 0, ...sampled() }
+          },
+          close: () => ((client.isClosed = true), client.running),
+        }
+      },
+    }
+    const parts = { http, clock: nodeClock(), metrics: new MetricsRegistry(), logger: silentLogger, userAgent: 'x' }
+    const reader = new RemoteRead({ ...parts, localStartMs: () => localStart.promise })
+    const reload = (): Promise<void> => reader.apply([{ ...options, readRecent: false }], [])
+    await reload()
+    return { localStart, response, clients, reload, read: reader.read([leaf], new Cancel()) }
+  }
+  const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+  it('keeps the samples of a query that has yet to send its request, and closes the old client afterwards', async () => {
+    const { localStart, response, clients, reload, read } = await reading()
+    await reload()
+    localStart.resolve(100_000)
+    response.resolve()
+    const { series, warnings } = await read
+    expect([warnings, series[0]!.length]).toEqual([[], 1])
+    await settled()
+    expect(clients.map(({ isClosed }) => isClosed)).toEqual([true, false])
+  })
+
+  it('does not wait for a server that is slow to answer', async () => {
+    const { localStart, reload } = await reading()
+    localStart.resolve(100_000)
+    await settled()
+    expect(await Promise.race([reload().then(() => 'reloaded'), settled().then(() => 'waiting')])).toBe('reloaded')
+  })
+})
