@@ -32,7 +32,7 @@ export class RunningQueries {
     this.#running.delete(id)
     const tookMs = nowMs - startedMs
     const last = this.#slowest[slowestMax - 1]
-    if (last !== undefined && tookMs <= last.tookMs && !isOld(last, nowMs)) return
+    if (last !== undefined && tookMs <= last.tookMs && !this.#slowest.some((one) => isOld(one, nowMs))) return
     const known: KnownQuery = { id, query: query.slice(0, textMax), startedMs, tookMs, client }
     const others = this.#slowest.filter((one) => !isOld(one, nowMs))
     // A query that is repeated is listed once

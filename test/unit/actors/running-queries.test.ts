@@ -16,3 +16,13 @@ it('knows what runs, stops it, and remembers the slowest of an hour, each text o
   expect(new Set(slowest.map(({ query }) => query)).size).toBe(20)
   expect(queries.list(3_700_000).slowest).toEqual([])
 })
+
+it('lists new queries when slower ones have expired, although the fastest listed one has not', () => {
+  const queries = new RunningQueries()
+  const run = (query: string, startedMs: number, tookMs: number): void =>
+    queries.leave(queries.enter(query, '', startedMs, new Cancel()), startedMs + tookMs)
+  for (let i = 0; i < 19; i++) run(`old${i}`, 0, 30_000)
+  run('recent', 3_500_000, 10_000)
+  run('new', 3_700_000, 9_000)
+  expect(queries.list(3_800_000).slowest.map(({ query }) => query)).toEqual(['recent', 'new'])
+})
