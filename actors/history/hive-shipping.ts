@@ -84,7 +84,7 @@ export class HiveShipping {
       // another node may have uploaded this window since the bucket was listed
       await list()
       const window = await this.#next()
-      // the same window again means that its block is incomplete in the bucket; that upload is retried before the next call
+      // The same window again means that its block is incomplete in the bucket. The upload loop retries that upload before it calls `run`
       if (window === null || window.startMs === lastMs) return
       lastMs = window.startMs
       const parts = await collect(window, directory)

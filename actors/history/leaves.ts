@@ -51,7 +51,7 @@ type Pass = Readonly<{
   omitted: Uint8Array
 }>
 
-/** Each pass makes rows for all steps, so more ranges of steps than this are joined. */
+/** The most ranges of steps that get a pass each. Each pass allocates rows for all steps, so beyond this the closest ranges are joined. */
 const rangesMax = 4
 /** Partial aggregates of this many batches are merged into one. */
 const batchesToMerge = 8
@@ -175,7 +175,7 @@ async function runPass(
   }
   for (const result of results) kept.addLeaf(result)
   budget.settle(() => kept.bytes)
-  // The storage has counted its series
+  // The storage has also run this leaf and counted the local series, which must not count twice
   if (results.length > 0 && !isSkippedLocally) results[0]!.stats.series -= local?.labels.length ?? 0
   return results
 }

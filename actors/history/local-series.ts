@@ -40,7 +40,7 @@ export async function localSeries(
     },
     async samples(wanted) {
       const found = await storage.samples({ matchers: [...matchers, ...matchersOf(wanted)], startMs, endMs })
-      // Falls slowly, because the next series may be denser than these
+      // The estimate is at most halved for each batch, because the next series may have more samples than these
       samplesPerSeries = Math.max(samplesPerSeries / 2, found.reduce((sum, { times }) => sum + times.length, 0) / wanted.length)
       const byLabels = Map.groupBy(found, (series) => labelsKey(series.labels))
       return wanted.map((one) => () => {

@@ -74,7 +74,7 @@ export type Reply =
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>
   | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
 
-/** A reply is that to a `local` request. */
+/** The messages to the history thread. A `Reply` answers one of its `local` requests. */
 export type ToHistory =
   Readonly<{ kind: 'call'; id: number; name: HistoryCall; body: unknown }> | Readonly<{ kind: 'cancel'; id: number }> | Reply
 

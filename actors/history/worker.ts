@@ -85,7 +85,7 @@ export function startHistory(
         // Stops what a failed call may still be fetching
         cancel.cancel()
         running.delete(id)
-        // The other calls are regular, so an idle server returns its memory
+        // Other calls, such as uploads, come at regular intervals, so even an idle server gets here and frees the memory of past queries
         if (name === 'leaves') memory.limitGarbage()
         else if (running.size === 0) memory.trim()
       })

@@ -22,7 +22,7 @@ const reasons: Readonly<Record<KeptReason, string>> = {
 export class Explanation {
   readonly #plan: Plan
   readonly #query: string
-  /** By the number of the leaf, its last run. */
+  /** What the coordinator has received from the last run of each leaf, by the index of the leaf. */
   readonly #received = new Map<number, Transfer>()
   readonly #sent = new Map<Node, Transfer>()
   readonly #totals = { workers: 1, stages: 0, bytesToShards: 0, bytesToCoordinator: 0 }

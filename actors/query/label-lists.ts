@@ -30,7 +30,7 @@ export class LabelLists {
       this.#kept.delete(key)
     }
     const response = await this.#workers.request(0, operations.listed, request, signal)
-    // The memory pages of the response will be reused, so the cache needs a copy
+    // Only small responses are cached: the worker has copied them, while larger ones are in shared pages that it will reuse
     if (response.holds === null || response.data.length !== 1) return response
     const { buffer, length } = response.data[0]!
     if (!(buffer instanceof ArrayBuffer) || length > responseBytesMax) return response

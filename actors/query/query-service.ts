@@ -418,7 +418,10 @@ export class QueryService {
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
   }
 
-  /** A pushdown may run a leaf more than once, which is cheap only in the storage. The history thread and older nodes apply none. */
+  /**
+   * The time from which leaves may take over label functions and joins (a pushdown); Infinity if none may. A pushdown can run a leaf more
+   * than once, which is cheap only in the storage. The history thread and older nodes cannot apply one.
+   */
   async #pushdownFromMs(request: QueryRequest): Promise<number> {
     const { remote, history } = this.#options
     if (request.plainLeaves === true || remote?.isOn === true) return Infinity
@@ -487,7 +490,7 @@ function isLarge(response: FinalResponse): boolean {
   return 'data' in response && (!response.isLast || response.data.length > 1 || response.data[0]!.length > 64 << 10)
 }
 
-/** Console templates use the form of rules, but have a client. */
+/** Queries of console templates have the form `vector`, like those of rules, but get the priority of the client that requested them. */
 function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priority {
   return form === 'vector' && !(origin !== null && 'httpRequest' in origin) ? priorities.rule : priorities.client
 }

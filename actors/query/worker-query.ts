@@ -336,7 +336,7 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
     const { value } = result
     if (value.kind !== 'vector' && value.kind !== 'scalar')
       throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
-    // For the samples as objects, and the copy of the labels that the rule gets
+    // Reserves memory for the samples as objects, and for the copy of the labels that the rule gets
     if (value.kind === 'vector') memory.reserve(value.vector.length * 100 + copiedBytes(value.vector.labels))
     const samples = vectorSamplesOf(value)
     const histograms = samples.map(({ histogram }) => histogram)

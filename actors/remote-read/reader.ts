@@ -92,7 +92,7 @@ export class RemoteRead {
     else await close()
   }
 
-  /** Errors become warnings, unless the query's attempt has ended. */
+  /** Errors become warnings. Throws only if the query's reservation was cancelled, for example to run it again with more memory. */
   async read(wanted: readonly Wanted[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
     const series = wanted.map((): SeriesColumns[] => [])
     const warnings: string[] = []
