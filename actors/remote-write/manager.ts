@@ -257,7 +257,7 @@ export class RemoteWrite {
         // The disk may be full, which the next save logs. The only harm is that more requests are resent after a crash.
       }
     }
-    const isMetadataInline = options.metadata.send && options.protobufMessage !== 'prometheus.WriteRequest'
+    const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
     const beside = isMetadataInline ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const start = (wanted: EndpointPositions): Endpoint => {

@@ -1,0 +1,67 @@
+// Remote write from a log in memory to a receiver that records what it accepts, in virtual time.
+import { RemoteWrite } from '../../actors/remote-write/manager.ts'
+import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
+import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { silentLogger as logger } from '../../src/base/logger.ts'
+import { MetricsRegistry } from '../../src/base/metrics.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { loadConfig } from '../../src/config/prometheus-config.ts'
+import { labelBytes } from '../../src/model/label-bytes.ts'
+import { simulatedClock } from '../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../src/ports/simulated/http.ts'
+import { memoryFiles } from './config-files.ts'
+import { RecordingAppender } from './remote-write.ts'
+
+export const url = 'http://receiver/'
+
+/** The log has one series, `m`, with ref 0. `more` replaces dependencies of the sender. */
+export function sending(more = {}) {
+  const clock = simulatedClock(1.7e12)
+  const records = []
+  const received = new RecordingAppender()
+  const accepted = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request']
+  const receiver = new WriteReceiver({ appender: received, accepted, metrics: new MetricsRegistry(), nowMs: () => clock.nowMs(), logger, seed: 1 }) // prettier-ignore
+  const network = simulatedNetwork(clock, seededRng(1))
+  const metrics = new MetricsRegistry()
+  const log = {
+    endsAtOpen: [0], bytes: 0, segment: 0, first: () => 1, end: () => records.length, keepFrom: async () => {},
+    async *read(_, from) { yield* records.slice(from - 1) },
+  } // prettier-ignore
+  const remote = new RemoteWrite({
+    log, announced: async () => ({ offset: 0, publishers: [] }), metadata: async () => [{ family: 'm', type: 'gauge' }], clock, logger,
+    dataDirectory: '/data', disk: simulatedDisk(seededRng(1)), http: network.http('sender'), metrics, userAgent: 'test', flushDeadlineMs: 1000,
+    ...more,
+  }) // prettier-ignore
+  const builder = new WriteBatchBuilder()
+  builder.announce(0, labelBytes(['__name__', 'm']))
+  const world = {
+    clock,
+    builder,
+    received,
+    metrics,
+    isDown: (_headers) => false,
+    /** Loads a configuration with these entries of `remote_write`. */
+    async apply(...entries) {
+      const files = memoryFiles({ '/p.yml': JSON.stringify({ remote_write: entries }) })
+      const { config, problems } = loadConfig('/p.yml', { ...files, env: () => undefined })
+      if (config === null) throw new Error(JSON.stringify(problems))
+      await Promise.all([remote.apply(config.remoteWrite, []), clock.advance(2_000)])
+    },
+    /** Logs a sample that was taken and written at `timeMs`, and leaves time to send it. */
+    async append(value: number, timeMs = clock.nowMs()) {
+      builder.add(0, timeMs, value)
+      records.push({ offset: records.length + 1, publisher: 1, sequence: 2 * records.length + 2, bytes: builder.encode(timeMs) })
+      await clock.advance(10_000)
+    },
+    /** The values that the receiver has accepted for the series whose labels contain `text`. */
+    values: (text = '') => received.samples.filter((line) => line.includes(text)).map((line) => Number(/\} (\S+)/.exec(line)[1])),
+    stop: () => Promise.all([remote.stop(), clock.advance(2_000)]),
+  }
+  network.serve('receiver', async ({ headers, body }) => {
+    if (world.isDown(headers)) return { status: 503 }
+    const { status, written } = await receiver.receive(receiver.accept(headers['content-type'], headers['content-encoding']), body)
+    return { status, headers: { 'x-prometheus-remote-write-samples-written': String(written?.samples ?? 0) } }
+  })
+  return world
+}
