@@ -22,7 +22,7 @@ import { AnnouncedSeries, type Base } from './announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
-import { setBackTo } from '../storage-shard/shared/record-bounds.ts'
+import { setBackMsMax, setBackTo } from '../storage-shard/shared/record-bounds.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
 import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
@@ -478,20 +478,20 @@ export class Endpoint {
 
   /**
    * Whether a sample that is not newer than the last one of its series is sent with the others. Duplicates and samples outside the
-   * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. In a hive, valid samples may be
-   * late after a NATS outage; they are added to `late` and sent in separate requests.
+   * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. Valid samples may be late after
+   * a clock was set back, or in a hive after a NATS outage; they are added to `late` and sent in separate requests.
    */
   #takesLate(shard: number, entry: number, timeMs: number, newestMs: number, batch: WriteBatch, late: number[]): boolean {
     if (timeMs === newestMs) return false
     const announced = this.#announced[shard]!
-    const isShared = this.#deps.log.isShared === true
-    // The storage also accepts a record that newer ones have overtaken, because its writer was suspended or has a slow clock.
-    const isOvertaken = isShared && newestMs > setBackTo(batch, Math.max(newestMs, this.#rates.newestMs))
-    if (newestMs - timeMs > batch.outOfOrderWindowMs && !isOvertaken) {
+    const isInWindow = newestMs - timeMs <= batch.outOfOrderWindowMs
+    // The storage also accepts a record that newer ones have overtaken, because its writer was suspended, or a clock is or was wrong.
+    const isOvertaken = newestMs > Math.min(setBackTo(batch, Math.max(newestMs, this.#rates.newestMs)), batch.appendedMs + setBackMsMax - 1)
+    if (!isInWindow && !isOvertaken) {
       announced.refuse(entry)
       return false
     }
-    if (!isShared) return true
+    if (isInWindow && this.#deps.log.isShared !== true) return true
     if (announced.again === null || announced.again.has(entry)) late.push(entry)
     return false
   }
