@@ -103,10 +103,10 @@ export class RemoteWriteMetrics {
     }
   }
 
-  /** Registers an endpoint for a row. Returns the counts that all endpoints of this row share. */
+  /** Registers an endpoint for a row. Returns the counts that all endpoints of this row share, which start at the current totals. */
   begin(name: string, url: string): Record<SampleKind, number> {
     const key = `${name}\n${url}`
-    const row = this.#rows.get(key) ?? { uses: 0, read: { samples: 0, exemplars: 0, histograms: 0 } }
+    const row = this.#rows.get(key) ?? { uses: 0, read: byKind((kind) => this.read[kind].value) }
     this.#rows.set(key, row)
     row.uses++
     return row.read
