@@ -87,7 +87,7 @@ const fullAgeMsMax = 60_000
 
 type Identity = readonly [RemoteWriteOptions, Labels]
 
-type Running = { readonly key: string; readonly identity: unknown; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
+type Running = { readonly key: string; readonly identity: Identity; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
 /** `unwritten` is set if the base could not be written to disk. */
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
@@ -128,7 +128,7 @@ export class RemoteWrite {
     const wanted = all.map((options, i) => {
       // Several unnamed entries may have the same URL, but each needs its own key.
       const url = redactUrl(options.url)
-      const key = options.name || (all.findIndex((other) => other.name === '' && other.url === options.url) === i ? url : `${url} ${i}`)
+      const key = options.name || (all.findIndex((other) => other.name === '' && redactUrl(other.url) === url) === i ? url : `${url} ${i}`)
       return { key, url, identity: [options, externalLabels] as const }
     })
     // Clients are created first, so that invalid credentials reject the configuration before anything changes.
@@ -153,7 +153,10 @@ export class RemoteWrite {
     for (const { key, url, identity } of wanted) {
       if (this.#running.some((running) => running.key === key)) continue
       const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0))
-      this.#running.push(this.#start(key, url, identity, known.get(key) ?? { done: [now], sending: [now] }, clients.get(key)!))
+      // The key of an unnamed entry changes if it shares its URL with another one and has moved in the list.
+      const former = ending.find((running) => sameValue(identity[0], running.identity[0]))
+      const positions = known.get(former?.key ?? key) ?? { done: [now], sending: [now] }
+      this.#running.push(this.#start(key, url, identity, positions, clients.get(key)!))
     }
     for (const key of known.keys()) if (!wanted.some((one) => one.key === key)) this.#file.forget(key)
     known.clear()
