@@ -44,9 +44,11 @@ export class WriteShardRates {
 }
 
 export function desiredWriteShards(desired: number, writeShards: number, behindMs: number, queue: RemoteWriteOptions['queue']): number {
-  if (desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)) return writeShards
+  // The current number may be outside the limits too, because an endpoint keeps it across a reload or restart.
+  const limited = (count: number): number => Math.min(Math.max(count, queue.minShards, 1), Math.max(queue.maxShards, 1))
+  if (desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)) return limited(writeShards)
   const wanted = Math.ceil(desired)
   // With fewer write shards, the backlog would grow.
-  if (wanted < writeShards && behindMs > ratesEveryMs) return writeShards
-  return Math.min(Math.max(wanted, queue.minShards, 1), Math.max(queue.maxShards, 1))
+  if (wanted < writeShards && behindMs > ratesEveryMs) return limited(writeShards)
+  return limited(wanted)
 }
