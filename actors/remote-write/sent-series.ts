@@ -58,10 +58,10 @@ export class SentSeries {
     if (series >= this.hashes.length) this.#grow(series + 1)
     this.hashes[series] = hash
     this.newest[series] = -Infinity
-    this.#lengths[series] = form?.length ?? 0
     if (form === null || form.length === 0) return series
     shared?.add(hash, series)
     const index = this.#room(form.length)
+    this.#lengths[series] = form.length
     const page = this.#pages[index]!
     page.bytes.set(form, page.used)
     this.#pageOf[series] = index
@@ -86,7 +86,7 @@ export class SentSeries {
     })
   }
 
-  /** Removes a series. Its page is reused when all its series are removed. */
+  /** Removes a series. Its page is reused when all its series are removed, or compacted when most are. */
   #remove(series: number): void {
     this.#free.push(series)
     this.replicas.clear(series)
@@ -123,7 +123,23 @@ export class SentSeries {
     if (open !== undefined && open.used + length <= open.bytes.length) return this.#open
     const free = length <= pageBytes ? this.#freePages.pop() : undefined
     if (free !== undefined) return (this.#open = free)
+    const sparse = this.#pages.findIndex(({ live }) => live + length <= pageBytes / 2)
+    if (sparse >= 0) return (this.#open = this.#compact(sparse))
     return (this.#open = this.#pages.push(emptyPage(Math.max(length, pageBytes))) - 1)
+  }
+
+  /** Moves the remaining labels of a page to its start. Otherwise one lasting series would hold a whole page. Returns `index`. */
+  #compact(index: number): number {
+    const { bytes, live } = this.#pages[index]!
+    const page = (this.#pages[index] = { ...emptyPage(pageBytes), live })
+    for (let series = 0; series < this.#count; series++) {
+      if (this.#pageOf[series] !== index || this.#lengths[series] === 0) continue
+      const start = this.#starts[series]!
+      page.bytes.set(bytes.subarray(start, start + this.#lengths[series]!), page.used)
+      this.#starts[series] = page.used
+      page.used += this.#lengths[series]!
+    }
+    return index
   }
 
   #grow(series: number): void {

@@ -30,3 +30,21 @@ it.each([false, true])('every series keeps its labels while others come and go, 
     held = held.filter((one) => !gone.has(one))
   }
 })
+
+it('a few lasting series do not hold the memory of those that came and went', () => {
+  const sent = new SentSeries()
+  const textOf = (n: number): string => `${n}`.padEnd(200, '.')
+  const lasting = new Map<number, string>()
+  for (let round = 0; round < 50; round++) {
+    const added = Array.from({ length: 2_000 }, (_, i) => sent.add(Buffer.from(textOf(round * 2_000 + i)), i))
+    added.forEach((series, i) => (i % 200 === 0 ? lasting.set(series, textOf(round * 2_000 + i)) : sent.remove(series)))
+  }
+  const pages = new Set<Uint8Array>()
+  for (const [series, text] of lasting) {
+    const { bytes, start, end } = sent.form(series)
+    expect(Buffer.from(bytes.subarray(start, end)).toString()).toBe(text)
+    pages.add(bytes)
+  }
+  // At most 2,500 series exist at a time, with 500 kB of labels.
+  expect([...pages].reduce((sum, { length }) => sum + length, 0)).toBeLessThan(2_000_000)
+})
