@@ -70,7 +70,7 @@ export class AnnouncedSeries {
       for (let ref = 0; ref < hashes.length; ref++) if (hashes[ref]! % modulus !== this.#shard) this.#forget(refs, ref)
   }
 
-  /** Returns false for a duplicate record, and for one from before the last restart of its node. After a restart, a node has no refs. */
+  /** Selects the refs of a record's publisher. Returns false for a duplicate record, and for one from an earlier run of its node. */
   accepts(publisher: number, sequence: number): boolean {
     const known = this.#publishers.get(publisher) ?? this.#begin(publisher)
     if (known === null || sequence <= known.sequence) return false

@@ -56,7 +56,7 @@ export type EndpointDependencies = Readonly<{
   onSend: () => void | Promise<boolean>
 }>
 
-/** A record that is being sent. `late` collects the entries for `#sendLate`. */
+/** A record that is being sent. `verdicts` marks duplicates from HA pairs, and `late` collects the entries for `#sendLate`. */
 type Taking = Readonly<{
   shard: number
   offset: number
@@ -95,7 +95,7 @@ export class Endpoint {
   #stopping = false
   #sinceTurn = 0
   #unknown = 0
-  /** The time when the last record was written. */
+  /** The time at which the record that was read last had been written to the log. */
   #appendedMs = 0
   readonly ended: Promise<void>
 
@@ -126,7 +126,7 @@ export class Endpoint {
     if (this.#deps.shards > 0) this.#deps.metrics.share(metric, value)
   }
 
-  /** Starts reading at the position of the slowest write shard. */
+  /** Starts reading after the bases. Records before the position of the slowest write shard only update the series, and are not sent. */
   #open(done: readonly Positions[]): LogMerge {
     const { shards, bases, log, logger } = this.#deps
     const at = this.#at
@@ -351,7 +351,7 @@ export class Endpoint {
       }
       const verdicts = announced.judge(batch, this.#series.replicas)
       if (isNew) this.#entries(shard, offset, batch, verdicts)
-      // A rebuilt record may have gained samples since it was sent. If they were noted, the log's copies would be dropped as duplicates.
+      // A record rebuilt from the storage may hold unsent samples. Noting their times would drop them as duplicates when the log has them.
       else if (isRebuilt !== true) this.#noteTimes(announced, batch, verdicts)
       announced.release(batch)
     }

@@ -50,7 +50,7 @@ export interface RetainedLog extends SendableLog {
 
 export type RemoteWriteDependencies = Readonly<{
   log: RetainedLog
-  /** Takes a new base of a shard. */
+  /** Returns a new base of a shard: the refs that are valid after its last applied record. */
   announced: (shard: number) => Promise<Base>
   /** The metadata of all scraped metrics, with one entry for each. */
   metadata: () => Promise<readonly SentMetadata[]>
@@ -76,7 +76,7 @@ export type RemoteWriteDependencies = Readonly<{
 
 /**
  * Limits of the log that is retained for endpoints with a backlog. A new base is taken when the log has grown by `newBaseBytes`, or after
- * `newBaseAgeMs`; without a backlog, the log is retained for little longer than that.
+ * `newBaseAgeMs` if that is set. Without a backlog, the log is released up to the newest base.
  */
 export type KeepingBounds = Readonly<{ bytesMax: number; ageMsMax: number; newBaseBytes: number; newBaseAgeMs?: number }>
 export const defaultBounds: KeepingBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }

@@ -55,7 +55,7 @@ export class RemoteWriteMetrics {
   readonly recordsRead: Numbers
   /** The metrics of the log's readers, by endpoint name. */
   readonly watcher: Readonly<Record<'decodeFailures' | 'beforeTailing' | 'skipped', Numbers>>
-  /** For each row, the number of endpoints that share it, and of entries that they have read. */
+  /** For each row (a pair of `remote_name` and `url`), the number of endpoints that share it, and their count of read entries. */
   readonly #rows = new Map<string, { uses: number; readonly read: Record<SampleKind, number> }>()
 
   constructor(registry: MetricsRegistry) {

@@ -118,7 +118,7 @@ export class PositionsFile implements PositionStore {
     note.file.write(utf8Bytes(text), 0)
   }
 
-  /** Deletes the files of a removed endpoint. */
+  /** Deletes the note of a removed endpoint. The next `write` drops its entry from places.json. */
   forget(key: string): void {
     this.close([key])
     this.#disk.remove(this.#noteOf(key))

@@ -162,7 +162,7 @@ const keptMs = 600_000
 class SharedNumbers {
   readonly #byHash = new Map<number, number | number[]>()
   readonly #holders = new Map<number, number>()
-  /** Series without publishers, sorted by the time of their release, and the index of the first one that has not been handled. */
+  /** Series that lost their last publisher, in the order of their release. Those before the index `#next` have expired. */
   readonly #left: { series: number; atMs: number }[] = []
   #next = 0
   readonly #leftMs = new Map<number, number>()

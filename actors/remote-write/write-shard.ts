@@ -58,7 +58,7 @@ export class WriteShard {
   #building: Record<SampleKind, number> = { samples: 0, exemplars: 0, histograms: 0 }
   #builtSinceMs = 0
   #newestMs = -Infinity
-  /** The number of entries that have not been handled yet. */
+  /** The number of samples and exemplars in the queue and in the request that is being built. */
   pending = 0
   readonly #wake: Wake
   /** Ends the wait before the next attempt. */
@@ -69,7 +69,7 @@ export class WriteShard {
   sendingTo: Positions | null = null
   /** If true, all added entries become one request, which is sent after `release`. */
   #isHeld: boolean
-  /** Whether the current request contains late samples. */
+  /** Whether the request that is being built is one for late samples (see `separate`). */
   isLate = false
   /** Whether the last attempt failed. */
   isFailing = false
