@@ -1,6 +1,6 @@
 // Version 2 of remote write sends metadata with each series. `metadata_config.send` concerns only the separate requests of version 1.
 import { expect, it } from 'vitest'
-import { sending, url } from '../../support/sending.ts'
+import { sending, url } from '../../support/storage/sending.ts'
 
 it.each([true, false])('a stateless endpoint knows the types of series, with metadata_config.send: %s', async (send) => {
   const world = sending()
