@@ -12,10 +12,20 @@ import { isBlockOf, removeReplicaFiles, shardDirectory } from '../storage-shard/
 import type { Peers } from './peers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
-export type ReplicaFetcherDependencies = Readonly<{ peers: Peers; disk: Disk; clock: Clock; dataDirectory: string; bytesPerSecond: number }>
+export type ReplicaFetcherDependencies = Readonly<{
+  peers: Peers
+  disk: Disk
+  clock: Clock
+  dataDirectory: string
+  bytesPerSecond: number
+  /** Adds the tombstones in the directory `from` to this node's copy of a foreign block. */
+  mergeTombstones: (ulid: string, from: string) => Promise<void>
+}>
 
 const partBytes = 4 << 20
 const deadlineMs = 30_000
+/** The size of a file `tombstones` with only its header and checksum. */
+const emptyTombstonesBytes = 9
 
 export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
@@ -50,7 +60,8 @@ export class ReplicaFetcher {
     const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
     const intact = new Set(offered.map(([block]) => block).filter(isIntact))
     // A foreign block belongs to all shards, so it may be here already.
-    const blocks = offered.filter(([block]) => !intact.has(block) || isBlockOf(disk, pathOf(block), shard))
+    const foreign = offered.filter(([block]) => intact.has(block) && !isBlockOf(disk, pathOf(block), shard))
+    const blocks = offered.filter((one) => !foreign.includes(one))
     const files = blocks.flatMap(([, own]) => own)
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
@@ -66,6 +77,7 @@ export class ReplicaFetcher {
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
       for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
+      for (const [block, own] of foreign) await this.#deletions(directory, transferId, block, own, from)
       await clear()
       this.#place(shard, directory)
       return { release, until }
@@ -97,6 +109,17 @@ export class ReplicaFetcher {
       // The block is not here, or has just been removed. The caller downloads the files that were not linked.
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
+  }
+
+  /** Fetches the tombstones of a foreign block that is here already, because this node may have been down during a deletion. */
+  async #deletions(directory: string, transferId: string, block: string, files: readonly CopiedFile[], from: NodeId): Promise<void> {
+    const { disk, mergeTombstones } = this.#deps
+    const tombstones = files.find(({ name }) => name.endsWith('/tombstones'))
+    if (tombstones === undefined || tombstones.bytes <= emptyTombstonesBytes) return
+    const staging = `${directory}/deletions`
+    await this.#file(staging, transferId, tombstones, from, { fetched: 0 })
+    await mergeTombstones(block, `${staging}/blocks/${block}`)
+    disk.remove(staging)
   }
 
   /** Downloads the files of a transfer that the caller has started into `directory`, and leaves them there. */

@@ -1,7 +1,7 @@
 // Manages the storage worker threads from the main thread: starts them, feeds each shard's log to the worker that owns the shard, and sends
 // them requests. A worker that dies is restarted, and recovers from its snapshots and the log.
 import type { Cancellation } from '../../../src/base/cancel.ts'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { noteWork } from '../../../src/base/work.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
@@ -18,7 +18,8 @@ import { closeWorker, operations, type Operation, type SeriesHolders } from '../
 import type { ReplicaPosition, OtherReplicas } from './other-replicas.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
-import type { FromWorker, WorkerSetup, ToWorker } from '../shared/worker-protocol.ts'
+import { trimLog } from './trim-log.ts'
+import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type ToWorker } from '../shared/worker-protocol.ts'
 import { memoryBudget } from '../../../src/base/memory-budget.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
@@ -482,7 +483,11 @@ export class StorageWorkers {
       }
       case 'snapshot':
         this.#options.others?.saved(message.shard, message.applied)
-        void this.#trim(message.shard, message.trimBefore)
+        void trimLog(this.#log!, message.shard, message.trimBefore, this.#options)
+        return
+      case 'foreignDeletions':
+        // Outside a hive, that worker has shard 0, and finds the deletions in its log.
+        if (this.#options.others !== undefined) this.#send(this.#running[foreignBlocksWorker]!, message)
         return
       case 'answer':
         this.#requests.resolve(message.id, message.body)
@@ -494,19 +499,6 @@ export class StorageWorkers {
         this.#options.logger[message.level](message.fields, message.message)
         return
     }
-  }
-
-  async #trim(shard: number, before: number): Promise<void> {
-    const { clock, logger, onTrimmed } = this.#options
-    const started = clock.monotonicMs()
-    let failed = false
-    try {
-      await (await this.#log!).trim(shard, before)
-    } catch (thrown) {
-      failed = true
-      logger.error({ shard, err: messageOf(thrown) }, 'cannot trim the log: it is tried again after the next snapshot')
-    }
-    onTrimmed(clock.monotonicMs() - started, failed)
   }
 
   #exited(running: Running, why: string): void {

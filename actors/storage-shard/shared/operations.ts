@@ -175,6 +175,8 @@ export const operations = {
    */
   writeWindow: operation<Readonly<{ directory: string; startMs: number; endMs: number }>, string | null>('writeWindow'),
   dropBlocks: operation<Readonly<{ beyondTime: readonly string[]; beyondSize: readonly string[] }>, null>('dropBlocks'),
+  /** Adds the tombstones in the directory `from`, which are those of another node's copy, to a foreign block. */
+  mergeTombstones: operation<Readonly<{ ulid: string; from: string }>, null>('mergeTombstones'),
   cleanTombstones: operation<null, null>('cleanTombstones'),
 } as const
 

@@ -7,6 +7,13 @@ import type { MemoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { HeadMemory } from '../../../src/tsdb/head/head.ts'
 import type { PoolSetup } from '../../../src/base/query-memory/pool.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+
+/** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
+export const foreignBlocksWorker = 0
+
+/** Deletions that a worker has only hidden in foreign blocks. In a hive, the main thread passes them on to `foreignBlocksWorker`. */
+type ForeignDeletions = Readonly<{ kind: 'foreignDeletions'; deletions: readonly BatchDeletion[] }>
 
 export type WorkerSetup = Readonly<{
   worker: number
@@ -107,6 +114,7 @@ export type ToWorker =
   | Readonly<{ kind: 'adopt'; shard: number; modulus: number }>
   /** Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and can reuse them. */
   | Readonly<{ kind: 'abandon'; shard: number; keepsBlocks: boolean }>
+  | ForeignDeletions
 
 export type FromWorker =
   /**
@@ -115,6 +123,7 @@ export type FromWorker =
    */
   | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; modulus: number; publisher: number; headBytes: number }>
   | Readonly<{ kind: 'abandoned'; shard: number }>
+  | ForeignDeletions
   /**
    * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.
    */

@@ -6,6 +6,8 @@
 //
 // The file must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the deletion. Blocks
 // cut since startup do not depend on the file, because the offset of their last record is known.
+//
+// A deletion is in the log of every shard. A node of a hive has only some shards, so each of them applies it to the foreign blocks too.
 import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
@@ -21,7 +23,7 @@ export type BlockDeletionsDependencies = Readonly<{
   disk: Disk
   dataDirectory: string
   log: Logger
-  blocks: Pick<WorkerBlocks, 'of'>
+  blocks: Pick<WorkerBlocks, 'of' | 'foreign'>
   /** Whether samples of earlier records are still waiting to be cut into blocks. */
   hasCutsAhead: (shard: number) => boolean
 }>
@@ -40,6 +42,9 @@ export class BlockDeletions {
   /** By shard: the deletions that its `deletions` file does not cover yet, in order. They are already hidden from queries. */
   readonly #waiting = new Map<number, Waiting[]>()
 
+  /** Deletions from the shards of other workers whose tombstones in foreign blocks are not durable yet. */
+  #ofOthers: readonly BatchDeletion[] = []
+
   filesDamaged = 0
 
   constructor(deps: BlockDeletionsDependencies) {
@@ -51,17 +56,30 @@ export class BlockDeletions {
     this.#cutAt.set(block, offset)
   }
 
-  /** Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by `retry`. */
-  apply(shard: number, offset: number, deletions: readonly BatchDeletion[]): void {
+  /**
+   * Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by `retry`.
+   * @returns false if the record is replayed, and the blocks already had its deletions.
+   */
+  apply(shard: number, offset: number, deletions: readonly BatchDeletion[]): boolean {
     const waiting = this.#waiting.get(shard) ?? []
-    waiting.push({ offset, deletions, isNew: offset >= this.#offset(shard), isWritten: false })
+    const isNew = offset >= this.#offset(shard)
+    waiting.push({ offset, deletions, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)
     this.retry(shard)
+    return isNew
+  }
+
+  /** Adds deletions from the shards of other workers to the foreign blocks, and retries those that could not be written before. */
+  applyToForeign(deletions: readonly BatchDeletion[] = []): void {
+    const blocks = this.#deps.blocks.foreign()
+    const hasFailed = (deletion: BatchDeletion): boolean => blocks.map((block) => this.#delete(block, deletion)).some(Boolean)
+    this.#ofOthers = [...this.#ofOthers, ...deletions].filter(hasFailed)
+    if (this.#ofOthers.length > 0) this.#deps.log.error({}, 'cannot write tombstones of foreign blocks: it is tried again in a minute')
   }
 
   /** Whether the tombstones of all deletions are durable. */
   get areWritten(): boolean {
-    return [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
+    return this.#ofOthers.length === 0 && [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
   }
 
   /** Writes outstanding tombstones and updates the `deletions` file. Returns true if nothing is left to do. */
@@ -102,7 +120,7 @@ export class BlockDeletions {
   /** Returns the last error, or null if all tombstones are durable. */
   #write(shard: number, one: Waiting): unknown {
     let failure: unknown = null
-    for (const block of this.#deps.blocks.of(shard)) {
+    for (const block of new Set([...this.#deps.blocks.of(shard), ...this.#deps.blocks.foreign()])) {
       const cutAt = this.#cutAt.get(block)
       if (cutAt === undefined ? !one.isNew : cutAt >= one.offset) continue
       for (const deletion of one.deletions) failure = this.#delete(block, deletion) ?? failure

@@ -1,5 +1,5 @@
 // Helpers for the ownership and order of blocks. A block belongs to the shard that cut it. A foreign block, such as one that Prometheus
-// wrote, has series of all shards and is managed by shard 0.
+// wrote, has series of all shards. It is listed with shard 0, and the first worker of every node manages its files.
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import type { Shard } from './shard.ts'
@@ -11,7 +11,7 @@ export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
   return until
 }
 
-/** The shard that manages a block; shard 0 for foreign blocks. */
+/** The shard that a block is listed with; shard 0 for foreign blocks. */
 export function shardOf(meta: BlockMeta): number {
   return isForeign(meta) ? 0 : meta.shard!.shard
 }

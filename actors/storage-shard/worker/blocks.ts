@@ -19,7 +19,7 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { byRank, byStart, cutUntil, isForeign, isWide, shardOf } from './block-owners.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
-import type { WorkerSetup } from '../shared/worker-protocol.ts'
+import { foreignBlocksWorker, type WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
 import type { SeriesSet } from '../../../src/model/samples.ts'
@@ -88,6 +88,16 @@ export class WorkerBlocks {
     for (const block of this.#blocks.values()) if (shardOf(block.meta) === shard) yield block
   }
 
+  /** The foreign blocks, if this worker manages them. */
+  foreign(): BlockReader[] {
+    return [...this.#blocks.values()].filter(({ meta }) => isForeign(meta))
+  }
+
+  /** The blocks of all this worker's shards, as in `of`, oldest first. So in a hive, only replicas of shard 0 list foreign blocks. */
+  ofShards(): BlockReader[] {
+    return this.inOrder().filter(({ meta }) => this.#shards.has(shardOf(meta)))
+  }
+
   /** The blocks that this worker manages, oldest first. */
   inOrder(): BlockReader[] {
     return [...this.#blocks.values()].sort(byStart)
@@ -140,9 +150,9 @@ export class WorkerBlocks {
     return Math.ceil((block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus)
   }
 
-  /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */
-  hide(deletions: readonly BatchDeletion[]): void {
-    this.#foreign.hide(deletions)
+  /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. False if it reads none. */
+  hide(deletions: readonly BatchDeletion[]): boolean {
+    return this.#foreign.hide(deletions)
   }
 
   /** Hard-links the files of a shard's blocks and of all foreign blocks. Returns them with their sizes. */
@@ -241,7 +251,7 @@ export class WorkerBlocks {
   ): T[] {
     const out: T[] = []
     for (const block of this.#blocks.values()) {
-      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime) continue
+      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !this.#shards.has(shardOf(block.meta))) continue
       for (const matchers of selectors.length === 0 ? [[]] : selectors) for (const found of each(block, matchers)) out.push(found)
     }
     return out
@@ -249,7 +259,7 @@ export class WorkerBlocks {
 
   /** meta.json of every block, oldest first. */
   metas(): Readonly<Record<string, unknown>>[] {
-    return this.inOrder().map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
+    return this.ofShards().map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
   }
 
   metrics(): MetricFamily[] {
@@ -297,7 +307,7 @@ export class WorkerBlocks {
     try {
       const meta = this.#metaOf(path)
       if (meta === null) return
-      if (!this.#shards.has(shardOf(meta))) {
+      if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
         if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
         return
       }

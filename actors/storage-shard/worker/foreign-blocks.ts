@@ -1,8 +1,9 @@
-// Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The worker with shard 0 manages
-// them. Each worker reads only its own shards' series from them, so that all samples of a series come from one worker.
+// Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The first worker of each node
+// manages their files. Each worker reads only its own shards' series from them, so that all samples of a series come from one worker.
 // The same hash filter applies to the blocks that a shard wrote before it split.
 import { ByteWriter } from '../../../src/base/bytes.ts'
-import { messageOf } from '../../../src/base/errors.ts'
+import { crc32c } from '../../../src/base/crc32c.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { largest } from '../../../src/base/extremes.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
@@ -42,7 +43,9 @@ export class ForeignBlocks {
     const path = `${directory}/${ulid}`
     const known = this.#open.get(ulid)
     try {
-      const deleted = disk.exists(`${path}/tombstones`) ? disk.stat(`${path}/tombstones`).sizeBytes : 0
+      // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this one constant
+      const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
+      const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
       if (known?.deleted === deleted) return false
       const block = BlockReader.open(disk, cache, path)
       // keep the files open, because the managing worker may delete the block at any time
@@ -63,9 +66,17 @@ export class ForeignBlocks {
     return gone.length > 0
   }
 
-  /** Hides deleted samples until the tombstones are in the blocks' files. */
-  hide(deletions: readonly BatchDeletion[]): void {
-    for (const { block } of this.#open.values()) for (const { matchers, startMs, endMs } of deletions) block.hide(matchers, startMs, endMs)
+  /** Hides deleted samples until the tombstones are in the blocks' files. Returns whether there are any blocks. */
+  hide(deletions: readonly BatchDeletion[]): boolean {
+    for (const [ulid, { block }] of this.#open) {
+      try {
+        for (const { matchers, startMs, endMs } of deletions) block.hide(matchers, startMs, endMs)
+      } catch (thrown) {
+        if (!(thrown instanceof PromhiveError)) throw thrown
+        this.#deps.log.error({ block: ulid, err: thrown.message }, 'cannot delete in a damaged block')
+      }
+    }
+    return this.#open.size > 0
   }
 
   close(): void {

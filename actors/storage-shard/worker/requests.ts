@@ -24,6 +24,7 @@ import type { WorkerStatus, MaintainResponse } from '../shared/worker-protocol.t
 import { announcedSeries } from './announced-series.ts'
 import type { Shard } from './shard.ts'
 import { linkChild, narrowShard } from './shard-split.ts'
+import { readTombstones } from '../../../src/tsdb/block/tombstones.ts'
 import { isForeign } from './block-owners.ts'
 import { linkShardFiles } from '../shared/shard-files.ts'
 import type {
@@ -271,6 +272,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       state.queryMemory.trim()
       blocks.reload()
       for (const shard of shards.keys()) deletions.retry(shard)
+      deletions.applyToForeign()
       compaction.start()
       const response: MaintainResponse = {
         blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),
@@ -299,6 +301,10 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     dropBlocks: ({ beyondTime, beyondSize }) => {
       blocks.drop(beyondTime, 'time')
       blocks.drop(beyondSize, 'size')
+      return done
+    },
+    mergeTombstones: ({ ulid, from }) => {
+      blocks.get(ulid)?.addTombstones(readTombstones(state.ports.disk, from))
       return done
     },
     cleanTombstones: async () => {

@@ -114,6 +114,8 @@ export class WorkerShards {
         return
       case 'abandon':
         return this.#abandon(given.shard, given.keepsBlocks)
+      case 'foreignDeletions':
+        return deletions.applyToForeign(given.deletions)
     }
   }
 
@@ -132,9 +134,7 @@ export class WorkerShards {
     snapshots.opened(id, shard.applied)
     shard.onLate = (behindMs) => late.observe(behindMs / 1000)
     shard.onDeletions = (offset, given) => {
-      // in a replay, the tombstones of foreign blocks are already in their files
-      if (!this.isReplaying) blocks.hide(given)
-      deletions.apply(id, offset, given)
+      if (deletions.apply(id, offset, given) && blocks.hide(given)) this.#deps.send({ kind: 'foreignDeletions', deletions: given })
       this.#deps.hinted.delete(id, given)
     }
     shard.beforeRewind = () => cuts.abandon(id)

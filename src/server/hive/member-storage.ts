@@ -61,6 +61,7 @@ import type { Membership } from '../../../actors/membership/membership.ts'
 import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
 import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
 import { publisherEpochs } from '../../../actors/storage-shard/shared/publishers.ts'
+import { foreignBlocksWorker } from '../../../actors/storage-shard/shared/worker-protocol.ts'
 import { newestSnapshotOffset, shardDirectory } from '../../../actors/storage-shard/shared/shard-files.ts'
 import type { ReplicaPosition } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
@@ -345,7 +346,9 @@ export class MemberStorage implements HivePart {
       this.#useLogs()
     })
     const peers = this.#peers
-    const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond })
+    const mergeTombstones = async (ulid: string, from: string): Promise<void> =>
+      void (await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from }))
+    const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond, mergeTombstones })
     this.#fetcher = fetcher
     const replicas = new ShardReplicas({
       ...this.#deps,

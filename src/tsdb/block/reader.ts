@@ -194,12 +194,25 @@ export class BlockReader implements SeriesSource {
    */
   delete(matchers: readonly Matcher[], startMs: number, endMs: number): number {
     const touched = this.hide(matchers, startMs, endMs)
-    if (!this.#unsaved) return touched
+    this.#saveTombstones()
+    return touched
+  }
+
+  /** Adds the tombstones of another copy of this block, and makes them durable. */
+  addTombstones(other: Tombstones): void {
+    const next = this.#tombstones.copy()
+    for (const [ref, intervals] of other.entries()) for (const interval of intervals) next.add(ref, interval)
+    this.#tombstones = next
+    this.#unsaved = true
+    this.#saveTombstones()
+  }
+
+  #saveTombstones(): void {
+    if (!this.#unsaved) return
     const { tombstones } = this
     writeTombstones(this.#disk, this.path, tombstones)
     this.rewriteMeta({ ...this.#meta, stats: { ...this.#meta.stats, numTombstones: tombstones.count } })
     this.#unsaved = false
-    return touched
   }
 
   /** Like `delete`, but only for as long as the block is open. Its files do not change. */
