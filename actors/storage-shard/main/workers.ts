@@ -76,7 +76,7 @@ interface Running {
 }
 
 export class StorageWorkers {
-  readonly #options: WorkersOptions
+  #options: WorkersOptions
   readonly #running: Running[]
   readonly #requests = new PendingRequests()
   readonly #stamps: SharedArrayBuffer
@@ -537,8 +537,8 @@ export class StorageWorkers {
     transfer: readonly ArrayBuffer[] = [],
   ): Promise<A> {
     const running = this.#running[worker]!
-    // A recovering worker lacks samples. In a hive it still takes requests, because a split during the replay needs them.
-    if (running.worker === null || (running.restart !== null && this.#options.others === undefined))
+    // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed split needs them.
+    if (running.worker === null || (running.restart !== null && (this.#options.others === undefined || shards !== null)))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
     // the request may need samples or series from records that are still deferred
     if (shards !== null) this.sendDeferred(shards)
@@ -566,6 +566,17 @@ export class StorageWorkers {
   /** Like `requestAll`, but only for the series of some shards; null means all. */
   requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {
     return Promise.all(this.#running.map(({ index }) => this.request(index, operation, request, signal, shards)))
+  }
+
+  async setBlockOptions(blocks: WorkerSetup['blocks']): Promise<void> {
+    this.#options = { ...this.#options, setup: { ...this.#options.setup, blocks } } // for workers that restart
+    await this.requestAll(operations.setBlockOptions, blocks)
+  }
+
+  /** @param capacity that of each worker. */
+  async resizeExemplars(capacity: number): Promise<void> {
+    this.#options = { ...this.#options, setup: { ...this.#options.setup, exemplarsMax: capacity } }
+    await this.requestAll(operations.resizeExemplars, { capacity })
   }
 
   /** Ends the workers without snapshots, because opening the storage has failed. */

@@ -63,7 +63,6 @@ import { limitMetrics, limitStatus } from '../storage/limit-status.ts'
 import { storageMetrics } from '../storage/storage-metrics.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { takeOver } from '../storage/takeover.ts'
 
 export type ServerDependencies = Readonly<{
@@ -329,7 +328,7 @@ export class Server {
     const { exemplarsMax } = files.config.storage
     if (before.config.storage.exemplarsMax !== exemplarsMax && this.#settings.features.has('exemplar-storage')) {
       const capacity = Math.floor(Math.max(0, exemplarsMax) / storage.workers.count)
-      await storage.workers.requestAll(operations.resizeExemplars, { capacity })
+      await storage.workers.resizeExemplars(capacity)
     }
     await storage.configure(storageSettings(this.#settings, files))
   }

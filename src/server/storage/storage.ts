@@ -27,7 +27,7 @@ import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from './earlier-deletions.ts'
 import { Maintenance, type Shipping } from './maintenance.ts'
 import { layoutVersion, neededVersion, refuseNewerFormats } from './newer-formats.ts'
-import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
+import type { SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
 import { recoverSnapshots } from './snapshot-recovery.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { storageWorker } from './storage-worker.ts'
@@ -217,7 +217,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       async configure(next) {
         settings = next
         opened.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
-        await workers.requestAll(operations.setBlockOptions, next.blocks)
+        await workers.setBlockOptions(next.blocks)
       },
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {

@@ -10,12 +10,13 @@ import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
 /** A storage with one worker and some samples. The next `failing` starts of a worker fail. */
 async function begin() {
   const inner = simulatedCompute(1)
-  const starts = { count: 0, failing: 0, onReady: (): void => {} }
+  const starts = { count: 0, failing: 0, setup: null, onReady: (): void => {} }
   const dying: WorkerEntry['inline'] = () => Promise.reject(new Error('out of memory'))
   const compute: Compute = {
     workersDefault: 1,
     async start(entry, setup, onExit) {
       starts.count++
+      starts.setup = setup
       const worker = await inner.start(starts.failing-- > 0 ? { ...entry, inline: dying } : entry, setup, onExit)
       // Messages of a real thread are delivered in a later turn of the event loop than the notice that it is ready.
       return { ...worker, onMessage: (handler) => void world.clock.after(0, () => (starts.onReady(), worker.onMessage(handler))) }
@@ -26,8 +27,9 @@ async function begin() {
   const storage = (await world.open())!
   const model = new StorageModel()
   await model.append(world, storage, openSeries(storage, ['a', 'bb']), world.clock.nowMs())
-  inner.kill(1, 'out of memory')
-  return { world, storage, model, starts }
+  const kill = () => inner.kill(starts.count, 'out of memory')
+  kill()
+  return { world, storage, model, starts, kill }
 }
 
 it('starts one worker, after longer and longer waits, if restarts fail', async () => {
@@ -53,4 +55,15 @@ it('refuses reads until a restarted worker has replayed the log', async () => {
   await world.clock.advance(1_000)
   expect(await early).toMatchObject({ code: 'UNAVAILABLE' })
   expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
+})
+
+it('gives a restarted worker the settings of the last reload', async () => {
+  const { world, storage, starts, kill } = await begin()
+  await world.clock.advance(1_000)
+  const blocks = { ...starts.setup.blocks, maxBlockMs: 12_345_000 }
+  await world.run(storage.workers.setBlockOptions(blocks))
+  await world.run(storage.workers.resizeExemplars(77))
+  kill()
+  await world.clock.advance(5_000)
+  expect([starts.count, starts.setup.blocks, starts.setup.exemplarsMax]).toEqual([3, blocks, 77])
 })
