@@ -32,6 +32,8 @@ type Entry = {
   readonly group: AlertGroup
   /** The running flush; null if there is none. */
   flushing: Promise<void> | null
+  /** When the last flush was due, on the monotonic clock; null before the first one in this process. */
+  flushedMs: number | null
 }
 
 export class RouteActor implements RouteWork {
@@ -67,7 +69,7 @@ export class RouteActor implements RouteWork {
     const labels = this.route.groupLabels(alert.identity.labels)
     const key = labelsKey(labels)
     let entry = this.#groups.get(key)
-    if (entry === undefined) this.#groups.set(key, (entry = { group: new AlertGroup(this.route, labels), flushing: null }))
+    if (entry === undefined) this.#groups.set(key, (entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }))
     if (!entry.group.add(alert)) return
     const joined = this.#joined.get(entry)
     if (joined === undefined) this.#joined.set(entry, [alert])
@@ -91,15 +93,26 @@ export class RouteActor implements RouteWork {
   #begin(entry: Entry, alerts: readonly Alert[], nowMs: number): void {
     const { clock, startMs } = this.#deps
     const { group } = entry
+    const monotonicMs = clock.monotonicMs()
+    const firstDueMs = (): number => monotonicMs + Math.max(this.#firstDueMs(group, alerts, nowMs), startMs) - nowMs
     const old = this.#before?.entryOf(group)
     if (old !== undefined && old.group.dueMs !== Infinity) {
-      group.dueMs = old.group.dueMs
+      const { flushedMs } = old
+      const { groupWaitMs, groupIntervalMs } = this.route
+      const hasShorterWait = groupWaitMs < old.group.route.groupWaitMs
+      const hasShorterInterval = groupIntervalMs < old.group.route.groupIntervalMs
+      // Only a shortened setting changes the schedule, and it never delays a flush.
+      let dueMs = Infinity
+      if (flushedMs === null && (hasShorterWait || hasShorterInterval)) dueMs = firstDueMs()
+      else if (flushedMs !== null && hasShorterInterval) dueMs = nextFlushMs(flushedMs, groupIntervalMs, monotonicMs)
+      group.dueMs = Math.min(old.group.dueMs, dueMs)
+      entry.flushedMs = flushedMs
       // A flush that began before the reload must finish first, or the same notification could be sent twice.
       if (old.flushing === null) this.#enqueue(group)
       else void old.flushing.then(() => this.#enqueue(group))
       return
     }
-    group.dueMs = clock.monotonicMs() + Math.max(this.#firstDueMs(group, alerts, nowMs), startMs) - nowMs
+    group.dueMs = firstDueMs()
     this.#enqueue(group)
   }
 
@@ -123,9 +136,7 @@ export class RouteActor implements RouteWork {
     const dueMs = startsAtMs + this.route.groupWaitMs
     if (dueMs >= nowMs) return dueMs
     const notifiedMs = this.#deps.pipeline.lastNotifiedMs(group)
-    if (notifiedMs === null) return nowMs
-    const { groupIntervalMs } = this.route
-    return notifiedMs + Math.max(1, Math.ceil((nowMs - notifiedMs) / groupIntervalMs)) * groupIntervalMs
+    return notifiedMs === null ? nowMs : nextFlushMs(notifiedMs, this.route.groupIntervalMs, nowMs)
   }
 
   /**
@@ -174,6 +185,7 @@ export class RouteActor implements RouteWork {
     }
     const { clock, pipeline } = this.#deps
     const nowMs = clock.monotonicMs()
+    entry.flushedMs = group.dueMs
     group.moveOn(nowMs)
     // Groups muted by a time interval are flushed when the interval ends, and from then on every `group_interval`
     const mutedMs = pipeline.untilUnmutedMs(group, group.dueMs - nowMs)
@@ -188,4 +200,9 @@ export class RouteActor implements RouteWork {
   async stop(deadlineMs: number): Promise<void> {
     await this.#actor.stop(deadlineMs)
   }
+}
+
+/** The first time that is a whole number of intervals after `lastMs`, and has not passed. */
+function nextFlushMs(lastMs: number, intervalMs: number, nowMs: number): number {
+  return lastMs + Math.max(1, Math.ceil((nowMs - lastMs) / intervalMs)) * intervalMs
 }
