@@ -10,15 +10,12 @@ export class Dispatcher {
   readonly tree: Route
   readonly #routes: ReadonlyMap<Route, RouteActor>
 
-  /** @param before the dispatcher that a reload replaces. Routes with the same position, matchers and receiver keep their schedules. */
+  /** @param before the dispatcher that a reload replaces. Routes with the same matchers and receiver keep their schedules. */
   constructor(tree: Route, deps: RouteDependencies, before: Dispatcher | null) {
     this.tree = tree
-    const old = new Map(Array.from(before === null ? [] : before.#routes.values(), (actor) => [actor.route.id, actor]))
+    const old = Map.groupBy(before === null ? [] : before.#routes.values(), (actor) => takeoverKey(actor.route))
     const routes = new Map<Route, RouteActor>()
-    for (const route of tree.all()) {
-      const same = old.get(route.id)
-      routes.set(route, new RouteActor(route, deps, same?.route.receiver === route.receiver ? same : null))
-    }
+    for (const route of tree.all()) routes.set(route, new RouteActor(route, deps, old.get(takeoverKey(route))?.shift() ?? null))
     this.#routes = routes
   }
 
@@ -59,4 +56,9 @@ export class Dispatcher {
   async stop(deadlineMs: number): Promise<void> {
     await Promise.all(Array.from(this.#routes.values(), (actor) => actor.stop(deadlineMs)))
   }
+}
+
+/** Like the notification log, this ignores the position of a route. Routes with the same key are paired in their order. */
+function takeoverKey({ key, receiver }: Route): string {
+  return JSON.stringify([key, receiver])
 }

@@ -30,7 +30,7 @@ const groupsPerTurn = 32
 
 type Entry = {
   readonly group: AlertGroup
-  /** The running flush; null if there is none. */
+  /** The running flush, which may have begun before a reload; null if there is none. */
   flushing: Promise<void> | null
   /** When the last flush was due, on the monotonic clock; null before the first one in this process. */
   flushedMs: number | null
@@ -109,7 +109,12 @@ export class RouteActor implements RouteWork {
       entry.flushedMs = flushedMs
       // A flush that began before the reload must finish first, or the same notification could be sent twice.
       if (old.flushing === null) this.#enqueue(group)
-      else void old.flushing.then(() => this.#enqueue(group))
+      else {
+        entry.flushing = old.flushing.then(() => {
+          entry.flushing = null
+          this.#enqueue(group)
+        })
+      }
       return
     }
     group.dueMs = firstDueMs()
