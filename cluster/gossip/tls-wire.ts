@@ -59,12 +59,13 @@ export async function openTlsWire(
     send(packet, to) {
       const key = printAddress(to)
       let line = lines.get(key)
-      if (line === undefined || line.isBroken) {
+      if (line === undefined) {
         const failed = (thrown: unknown): void => {
           metrics.writeErrors.labels('packet').inc()
           logger.debug({ to: key, err: messageOf(thrown) }, 'Cannot send packets over TLS')
         }
-        lines.set(key, (line = new PacketLine(() => connect(to, tcpTimeoutMs), failed)))
+        const closed = (): void => void lines.delete(key)
+        lines.set(key, (line = new PacketLine(() => connect(to, tcpTimeoutMs), failed, closed)))
       }
       metrics.packetsSent.inc(packet.length)
       line.send(encodeTlsFrame({ kind: 'packet', from, packet }))
@@ -90,14 +91,16 @@ export async function openTlsWire(
 
 /** The connection that carries the packets to one member. Once it is broken, the next packet creates a new one. */
 class PacketLine {
-  isBroken = false
+  #isBroken = false
   readonly #waiting: Uint8Array[] = []
   readonly #failed: (thrown: unknown) => void
+  readonly #closed: () => void
   readonly #stream: Promise<Stream>
   #writing = false
 
-  constructor(connect: () => Promise<Stream>, failed: (thrown: unknown) => void) {
+  constructor(connect: () => Promise<Stream>, failed: (thrown: unknown) => void, closed: () => void) {
     this.#failed = failed
+    this.#closed = closed
     this.#stream = connect()
     void this.#watch()
   }
@@ -107,7 +110,7 @@ class PacketLine {
       while ((await (await this.#stream).read()) !== null);
       this.close()
     } catch (thrown) {
-      if (!this.isBroken) this.#failed(thrown)
+      if (!this.#isBroken) this.#failed(thrown)
       this.close()
     }
   }
@@ -128,8 +131,9 @@ class PacketLine {
     this.#writing = false
   }
   close(): void {
-    if (this.isBroken) return
-    this.isBroken = true
+    if (this.#isBroken) return
+    this.#isBroken = true
+    this.#closed()
     this.#waiting.length = 0
     void this.#stream.then(
       (stream) => stream.close(),
