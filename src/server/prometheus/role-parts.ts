@@ -1,6 +1,5 @@
 // Creates the parts that roles.ts runs, from flags and ports.
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
-import { smallest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { Tracer } from '../../base/span.ts'
@@ -44,6 +43,7 @@ import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { failureLogs } from './failure-log.ts'
 import type { Settings } from './settings.ts'
+import { wholeFromMs } from '../history/local-start.ts'
 import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
 
@@ -99,7 +99,8 @@ export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
     localStartMs: async () => {
       const blocks = (await storage.holders.requestAll(operations.blocks, null)).flat()
       // The first block may begin before its samples do. Without blocks, nothing is known to be complete
-      return Math.min(clock.nowMs(), smallest(blocks.map((meta) => Number(meta['minTime'])))) + storage.chunkRangeMs * 2
+      const nowMs = clock.nowMs()
+      return Math.min(nowMs, wholeFromMs(blocks, nowMs)) + storage.chunkRangeMs * 2
     },
   })
 }
