@@ -18,6 +18,7 @@ import { columnBuffers } from '../../src/promql/leaf/pack.ts'
 import type { LastSamples, QueryOrigin, QueryVector } from '../../src/rules/querying.ts'
 import { localStorage } from '../history/local-storage.ts'
 import type { HistoryQueries } from '../history/querying.ts'
+import { readRemoteLeaves } from '../remote-read/leaves.ts'
 import type { RemoteRead } from '../remote-read/reader.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { ActiveQueries } from './active-queries.ts'
@@ -442,8 +443,7 @@ export class QueryService {
         const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
         let leaves: LeavesRequest = { leaves: stage.leaves, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
         if (remote?.isOn === true) {
-          const wanted = stage.leaves.map(({ matchers, startMs, endMs, grid }) => ({ matchers, startMs, endMs, stepMs: grid.stepMs }))
-          const found = await remote.read(wanted, signal, span)
+          const found = await readRemoteLeaves(remote, stage.leaves, request.plainLeaves === true, signal, span)
           for (const warning of found.warnings) warnings.add(warning)
           leaves = { ...leaves, remote: found.series }
         }

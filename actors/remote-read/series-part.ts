@@ -3,7 +3,7 @@ import { ByteWriter } from '../../src/base/bytes.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import { encodeLabels, placementHash } from '../../src/model/label-bytes.ts'
 import type { IdList, LabelIds } from '../../src/model/label-ids.ts'
-import { labelsKey } from '../../src/model/labels.ts'
+import { labelsKey, labelValue, metricNameLabel } from '../../src/model/labels.ts'
 import { SampleColumns } from '../../src/model/samples.ts'
 import { mergeInto, type SeriesPart } from '../../src/tsdb/query/merged-source.ts'
 import type { RemoteColumns } from '../query/query-protocol.ts'
@@ -26,22 +26,28 @@ export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, i
     if (alike === undefined) byLabels.set(key, [one])
     else alike.push(one)
   }
-  const series = [...byLabels.values()]
   return {
     isElsewhere: true,
     minTime: smallest(own.map(({ times }) => times[0]!)),
     maxTime: largest(own.map(({ times }) => times.at(-1)!)),
-    select: () => ({
-      length: series.length,
-      labels: (index) => series[index]![0]!.labels,
-      idReader: (ids: LabelIds) => (index: number, into: IdList) => {
-        for (const text of series[index]![0]!.labels) into.push(ids.of(text))
-      },
-      read(index, into) {
-        into.clear()
-        for (const one of series[index]!) mergeInto(into, columnsOf(one))
-      },
-    }),
+    select(matchers) {
+      // The other server has applied the matchers. But a leaf may select classic series and native histograms, which differ in their names.
+      const ofName = matchers.filter(({ name }) => name === metricNameLabel)
+      const series = [...byLabels.values()].filter(([one]) =>
+        ofName.every((matcher) => matcher.matches(labelValue(one!.labels, metricNameLabel))),
+      )
+      return {
+        length: series.length,
+        labels: (index) => series[index]![0]!.labels,
+        idReader: (ids: LabelIds) => (index: number, into: IdList) => {
+          for (const text of series[index]![0]!.labels) into.push(ids.of(text))
+        },
+        read(index, into) {
+          into.clear()
+          for (const one of series[index]!) mergeInto(into, columnsOf(one))
+        },
+      }
+    },
   }
 }
 
