@@ -19,6 +19,8 @@ export class Pauses {
   readonly #deps: PausesDependencies
   readonly #path: string
   readonly #pauses = new Map<string, Pause>()
+  /** Whether the file lacks orders, because a write has failed. */
+  #isUnsaved = false
 
   constructor(deps: PausesDependencies) {
     this.#deps = deps
@@ -46,15 +48,20 @@ export class Pauses {
     return pause !== undefined && pause.untilMs > this.#deps.clock.nowMs() ? pause.untilMs : 0
   }
 
-  /** Applies orders, unless a later one for the same item is known. They are on disk when this returns. */
+  /**
+   * Applies orders, unless a later one for the same item is known. They are on disk when this returns. If the write throws, they still
+   * apply, so that a full disk does not keep a rule group paused, and the next call writes them.
+   */
   take(orders: readonly Pause[]): void {
     const { disk, clock, dataDirectory } = this.#deps
     const newer = orders.filter((order) => isLater(order, this.#pauses.get(keyOf(order.kind, order.of, order.one))))
-    if (newer.length === 0) return
+    if (newer.length === 0 && !this.#isUnsaved) return
+    this.#isUnsaved = true
     for (const order of newer) this.#set(order)
     for (const [key, { orderedMs }] of this.#pauses) if (orderedMs + pauseMsMax < clock.nowMs()) this.#pauses.delete(key)
     makeDurableDirectory(disk, `${dataDirectory}/promhive`)
     replaceFile(disk, this.#path, utf8Bytes(JSON.stringify(this.all())))
+    this.#isUnsaved = false
   }
 
   #set(pause: Pause): void {

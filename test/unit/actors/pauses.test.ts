@@ -1,5 +1,5 @@
 // Targets and rule groups that users pause: until when, and what survives.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -47,4 +47,15 @@ it('begins without pauses where the file is damaged', () => {
   const given = parts()
   given.disk.write('/data/promhive/pauses.json', new TextEncoder().encode('[{'))
   expect(new Pauses(given).all()).toEqual([])
+})
+
+it('writes an order that comes again after a failed write', () => {
+  const given = parts()
+  const pauses = new Pauses(given)
+  vi.spyOn(given.disk, 'rename').mockImplementationOnce(() => {
+    throw new Error('no space left on device')
+  })
+  expect(() => pauses.take([order(1_000_000, 500)])).toThrow('no space')
+  pauses.take([order(1_000_000, 500)])
+  expect(new Pauses(given).untilMs('target', 'job', 'u')).toBe(1_000_500)
 })
