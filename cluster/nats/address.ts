@@ -13,12 +13,14 @@ export function parseNatsAddresses(text: string): NatsAddresses {
   let tls = false
   let credentials: NatsCredentials = { kind: 'none' }
   const parts = text.split(',').map((part) => part.trim())
-  for (const part of parts) {
+  for (const [index, part] of parts.entries()) {
     if (part === '') continue
     const full = /^[a-z]+:\/\//i.test(part) ? part : `nats://${part}`
-    // Anything before the last @ may be a secret, so error messages omit it.
-    const shown = full.replace(/\/\/.*@/, '//')
-    const bad = (why: string): PromhiveError => new PromhiveError('CONFIG_INVALID', `cannot use the NATS address ${shown}: ${why}`)
+    // Anything before the last @ may be a secret, so error messages omit it. That @ is in a later part if the secret has a comma.
+    const mayBeSecret = parts.slice(index + 1).some((later) => later.includes('@'))
+    const shown = mayBeSecret ? `number ${index + 1}` : full.replace(/\/\/.*@/, '//')
+    const hint = mayBeSecret ? '; a comma in credentials must be written as %2C' : ''
+    const bad = (why: string): PromhiveError => new PromhiveError('CONFIG_INVALID', `cannot use the NATS address ${shown}: ${why}${hint}`)
     // URL only validates the host and port for schemes that it knows, so the address is parsed as http.
     const url = parseHttpUrl(full.replace(/^[a-z]+:/i, 'http:'))
     if (url === null) throw bad('it must look like nats://host:4222')

@@ -41,6 +41,19 @@ it('names the cause if a password has a bare percent sign', () => {
   )
 })
 
+it.each(['nats://ann:secret,rest@n1', 'n0,nats://ann:12,secret/x,rest@n1', 'nats://ann:p@secret:x,rest@n1'])(
+  'does not repeat a part of a password with a bare comma: %s',
+  (text) => {
+    expect(() => parseNatsAddresses(text)).not.toThrow(/secret|rest/)
+    expect(() => parseNatsAddresses(text)).toThrow('cannot use the NATS address')
+  },
+)
+
+it('says how to write a comma in a password', () => {
+  expect(() => parseNatsAddresses('nats://ann:secret,rest@n1')).toThrow(/address number 1: .*%2C/)
+  expect(credentials('nats://ann:secret%2Crest@n1')).toEqual(['ann', 'secret,rest'])
+})
+
 it('names of hives do not meet', () => {
   const [a, ab] = [hiveNames('a'), hiveNames('a-log-1')]
   expect(a.shardOf(a.logStream(7))).toBe(7)
