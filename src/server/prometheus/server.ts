@@ -4,6 +4,7 @@
 //   start: configuration ─▶ storage (replay) and listeners (status 503 until ready) ─▶ ready ─▶ rules, notifier, discovery, scraping
 //   stop:  discovery, scraping ─▶ rules ─▶ notifier (drains) ─▶ listeners ─▶ storage (snapshots)
 import { hostname } from 'node:os'
+import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { budgetMetrics } from '../../base/memory-budget.ts'
@@ -445,7 +446,7 @@ export class Server {
         version: buildInfo.version,
         actors: () => this.#opened?.roles.runtime.list() ?? [],
         resources: () => process.getActiveResourcesInfo(),
-        commandLine: process.argv,
+        commandLine: commandLineForApi(process.argv),
       }),
       request,
     }

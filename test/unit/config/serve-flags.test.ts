@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { configFeatures } from '../../../src/config/features.ts'
-import { flagsForApi, parseServeFlags, serveFlagTable, unsupportedFlags } from '../../../src/config/serve-flags.ts'
+import { commandLineForApi, flagsForApi, parseServeFlags, serveFlagTable, unsupportedFlags } from '../../../src/config/serve-flags.ts'
 import { logCompression } from '../../../src/server/storage/node-storage.ts'
 import type { ParsedServeFlags } from '../../../src/config/serve-flags.ts'
 
@@ -138,4 +138,14 @@ it('helps on 80 columns and hides what is hidden', () => {
   expect(lines.filter((line) => line.length > 80 && !/^ +--[a-z.-]+=|^ +\S+$/.test(line))).toEqual([])
   expect(lines.some((line) => line.includes('samples-per-chunk'))).toBe(false)
   expect(parse('--version')).toEqual({ kind: 'version', text: 'promhive, version 0\n' })
+})
+
+it.each([
+  ['nats://ann:secret@n1:4222,tls://token@n2', 'nats://xxxxx@n1:4222,tls://xxxxx@n2'],
+  ['n1,ann:p@ss@n2', 'n1,xxxxx@n2'],
+  ['nats://n1:4222', 'nats://n1:4222'],
+])('the API shows --cluster.nats=%s without its credentials', (given, shown) => {
+  expect(flagsForApi(parseServeFlags([`--cluster.nats=${given}`]).flags)['cluster.nats']).toBe(shown)
+  const argvOf = (addresses) => ['--config.file=a@b', `--cluster.nats=${addresses}`, '--cluster.nats', addresses]
+  expect(commandLineForApi(argvOf(given))).toEqual(argvOf(shown))
 })
