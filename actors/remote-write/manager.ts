@@ -262,7 +262,9 @@ export class RemoteWrite {
     }
     const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
-    const beside = isMetadataInline ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
+    // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
+    const wantsMetadata = options.metadata.send || options.mode !== 'none'
+    const beside = isMetadataInline && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const start = (wanted: EndpointPositions): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
       return new Endpoint({ options, relabel, log, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore

@@ -1,11 +1,21 @@
-// Version 2 of remote write sends metadata with each series. `metadata_config.send` concerns only the separate requests of version 1.
+// Version 2 of remote write sends metadata with each series, unless `metadata_config.send` is false. The stateless modes always need it.
 import { expect, it } from 'vitest'
 import { sending, url } from '../../support/storage/sending.ts'
 
-it.each([true, false])('a stateless endpoint knows the types of series, with metadata_config.send: %s', async (send) => {
-  const world = sending()
-  await world.apply({ url, protobuf_message: 'io.prometheus.write.v2.Request', mode: 'stateless', metadata_config: { send } })
+const entry = { url, protobuf_message: 'io.prometheus.write.v2.Request' }
+
+it.each([
+  ['none', true, true],
+  ['none', false, false],
+  ['stateless', true, true],
+  ['stateless', false, true],
+])('mode: %s with metadata_config.send: %s uses metadata: %s, and never in separate requests', async (mode, send, isUsed) => {
+  let isAsked = false
+  const world = sending({ metadata: async () => ((isAsked = true), [{ family: 'm', type: 'gauge' }]) })
+  let requests = 0
+  world.isDown = () => (requests++, false)
+  await world.apply({ ...entry, mode, metadata_config: { send, send_interval: '1s' } })
   await world.append(1)
   await world.stop()
-  expect(world.values()).toEqual([1])
+  expect([world.values(), requests, isAsked]).toEqual([[1], 1, isUsed])
 })
