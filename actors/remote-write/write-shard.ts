@@ -15,7 +15,7 @@ import { splitRequest } from '../../protocols/remote/split-request.ts'
 import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import type { EndpointMetrics, SampleKind } from './metrics.ts'
 import type { SendableLog } from './log-merge.ts'
-import type { Positions } from './positions.ts'
+import { later, type Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
 
@@ -50,6 +50,7 @@ export type WriteShardDependencies = Readonly<{
 export class WriteShard {
   /**
    * All entries before these positions have been handled. Not updated while nothing is pending, because then the reader's positions apply.
+   * They never move back, although after a restart the reader begins at the positions of the slowest write shard.
    */
   positions: Positions
   readonly builder: WriteRequestBuilder
@@ -94,8 +95,9 @@ export class WriteShard {
   /** Must be called after adding an entry of a log shard to the builder, when the reader's positions are after this entry. */
   added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
     if (this.pending === 0) {
-      this.positions = this.#deps.at.slice()
-      this.positions[shard * 2 + 1]!--
+      const before = this.#deps.at.slice()
+      before[shard * 2 + 1]!--
+      this.positions = later(before, this.positions)
     }
     const building = this.#building
     if (building.samples + building.exemplars + building.histograms === 0) {
@@ -133,7 +135,7 @@ export class WriteShard {
   #seal(): void {
     const counts = this.#building
     const { body, bytes, described } = this.builder.finish()
-    this.#queue.push({ body, bytes, described, counts, newestMs: this.#newestMs, after: this.#deps.at.slice() })
+    this.#queue.push({ body, bytes, described, counts, newestMs: this.#newestMs, after: later(this.#deps.at, this.positions) })
     this.#building = { samples: 0, exemplars: 0, histograms: 0 }
     this.#newestMs = -Infinity
   }

@@ -65,3 +65,14 @@ export function sending(more = {}) {
   })
   return world
 }
+
+/** A store of positions in which the endpoint of `url` has this progress. `notes` collects its progress before each request. */
+export function resumed(done, to = done) {
+  const rows = (all) => all.map((row) => Float64Array.from(row))
+  const notes = []
+  return {
+    notes, read: () => new Map([[url, { done: rows(done), sending: rows(to) }]]), note: (_key, positions) => void notes.push(positions),
+    write: async (all) => all, forget() {}, bases: () => [], readBase: (_shard, offset) => ({ offset, publishers: [] }),
+    writeBase: async () => {}, baseTakenMs: () => 0, removeBase() {}, clear() {}, close() {},
+  } // prettier-ignore
+}
