@@ -5,56 +5,29 @@
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels ─▶ requests (write-shard.ts)
 import { messageOf } from '../../src/base/errors.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
-import type { Logger } from '../../src/base/logger.ts'
 import type { Numbers } from '../../src/base/metrics.ts'
-import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import { decodeLabels, hashBytes } from '../../src/model/label-bytes.ts'
-import type { Labels } from '../../src/model/labels.ts'
 import { taggedState, untagged } from '../../src/model/replica-tag.ts'
 import { isStaleAt } from '../../src/model/staleness.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { HttpClient } from '../../src/ports/http.ts'
 import { verdict } from '../../src/tsdb/head/ha-replicas.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
 import { WriteRequestV1, WriteRequestV2, type SentExemplar, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
-import { AnnouncedSeries, type Base } from './announced.ts'
+import { AnnouncedSeries } from './announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
+import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
 import { setBackMsMax, setBackTo } from '../storage-shard/shared/record-bounds.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
-import type { DropReason, EndpointMetrics, SampleKind } from './metrics.ts'
+import type { DropReason, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
-import { LogMerge, type SendableLog, type SendableRecord } from './log-merge.ts'
+import { LogMerge, type SendableRecord } from './log-merge.ts'
 import { begun, isToSend, readTo, repeated, type Reading } from './reading.ts'
 import { SampleFilter } from './sample-filter.ts'
 import { SentSeries } from './sent-series.ts'
-import type { SeriesMetadata } from './series-metadata.ts'
 import { StatelessSeries } from './stateless.ts'
 import { Wake } from './wake.ts'
-
-export type EndpointDependencies = Readonly<{
-  options: RemoteWriteOptions
-  /** Adds external labels, then applies `write_relabel_configs`. Null if the series must not be sent. */
-  relabel: (labels: Labels) => Labels | null
-  log: SendableLog
-  shards: number
-  /** For each log shard, a checkpoint of its series refs (announced.ts) that precedes all of `positions`. */
-  bases: readonly Base[]
-  positions: EndpointPositions
-  client: HttpClient
-  clock: Clock
-  logger: Logger
-  metrics: EndpointMetrics
-  userAgent: string
-  /** The metadata that version 2 sends with a series, by metric name; undefined for none. */
-  metadata?: Pick<SeriesMetadata, 'of' | 'since'> | undefined
-  /** Whether labels contain the type and unit of series. */
-  typeAndUnitLabels?: boolean
-  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
-  onSend: () => void | Promise<boolean>
-}>
 
 /** A record that is being sent. `verdicts` marks duplicates from HA pairs, and `late` collects the entries for `#sendLate`. */
 type Taking = Readonly<{
@@ -552,7 +525,9 @@ export class Endpoint {
       else if (!this.#takesLate(shard, length + i, timeMs, series.newest[one]!, batch, late)) return
       newestMs = Math.max(newestMs, timeMs)
       const why = filter.dropsHistogram(one, sample)
-      if (why !== null) return why === 'unwanted' ? undefined : drop(why)
+      if (why !== null && why !== 'unwanted') return drop(why)
+      // A histogram that is not sent still ends the classic series of its predecessors.
+      if (why !== null && this.#classic?.has(one) !== true) return
       const isConverted = filter.converts(sample)
       const entry = length + i
       const writeShard = this.#writeShardOf(one, shard, offset, entry)
@@ -560,13 +535,14 @@ export class Endpoint {
       if (writeShard.isLate) writeShard.separate(false)
       this.#at[shard * 2] = offset
       this.#at[shard * 2 + 1] = entry + 1
-      const own = exemplars?.get(ref) ?? []
-      exemplars?.delete(ref)
       if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
         const labels = writeShard.builder.labelsOf(series.form(one))
         if (isConverted) this.#classic.send(one, labels, histogram, floatSender(this.#former, writeShard.builder, timeMs, startTimeMs))
         else this.#classic.end(one, labels, floatSender(this.#former, writeShard.builder, timeMs))
       }
+      if (why !== null) return writeShard.added('samples', timeMs, shard)
+      const own = exemplars?.get(ref) ?? []
+      exemplars?.delete(ref)
       writeShard.builder.startTimeMs = isConverted ? 0 : startTimeMs
       if (!isConverted) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
       writeShard.added('histograms', timeMs, shard, isConverted ? 0 : own.length)
