@@ -4,12 +4,13 @@
 import { growTo } from '../../src/base/grow-column.ts'
 import { taggedReplica, untagged } from '../../src/model/replica-tag.ts'
 import { hashOfLabelBytes } from '../../protocols/bus/shard-numbers.ts'
-import type { HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
+import { verdict, type HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { modulusOfRecord } from '../../protocols/bus/write-batch.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../storage-shard/shared/replica-verdicts.ts'
+import { mixedOrder } from './entry-order.ts'
 
 /**
  * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series' newest timestamp.
@@ -125,6 +126,20 @@ export class AnnouncedSeries {
   /** Returns which entries of the last accepted record are duplicates from HA pairs. Must be called once for each record of the log. */
   judge(batch: WriteBatch, replicas: HaReplicas): Uint8Array | null {
     return judgeRecord(batch, this.#current, replicas)
+  }
+
+  /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */
+  noteTimes(batch: WriteBatch, verdicts: Uint8Array | null, newest: Float64Array): void {
+    const { length, refs, times, histograms, outOfOrderWindowMs } = batch
+    const order = mixedOrder(batch)
+    for (let i = 0; i < length + histograms.length; i++) {
+      const entry = order === null ? i : order[i]!
+      const ref = entry < length ? refs[entry]! : histograms[entry - length]!.ref
+      const timeMs = entry < length ? times[entry]! : histograms[entry - length]!.timeMs
+      const one = verdicts?.[entry] === verdict.duplicate ? -1 : (this.refs[ref] ?? 0) - 1
+      if (one >= 0 && timeMs < newest[one]! - outOfOrderWindowMs) this.refuse(entry)
+      else if (one >= 0 && timeMs > newest[one]!) newest[one] = timeMs
+    }
   }
 
   /** Must be called after handling the record's samples. */

@@ -1,6 +1,6 @@
 // An endpoint serves one entry of `remote_write`. It reads all log shards from its own position, oldest record first, and passes the
 // samples to its write shards, which send in parallel. It reads only while they have room, so a receiver that is down costs disk space but
-// no memory. A position is a record's offset and the index of an entry (a float or histogram sample) in that record.
+// no memory. A position is a record's offset and the index of an entry (a sample) in that record, see entry-order.ts.
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels ─▶ requests (write-shard.ts)
 import { messageOf } from '../../src/base/errors.ts'
@@ -16,6 +16,7 @@ import { WriteRequestV1, WriteRequestV2, type SentExemplar, type WriteRequestBui
 import { AnnouncedSeries } from './announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
+import { mixedOrder } from './entry-order.ts'
 import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
 import { setBackMsMax, setBackTo } from '../storage-shard/shared/record-bounds.ts'
@@ -37,6 +38,7 @@ type Taking = Readonly<{
   verdicts: Uint8Array | null
   filter: SampleFilter
   late: number[]
+  exemplars: Map<number, SentExemplar[]> | null
 }>
 
 /** The poll interval at the end of the log, unless the log sets its own. */
@@ -257,7 +259,7 @@ export class Endpoint {
           this.#announced[shard]!.followSplit(record)
           const batch = decodeWriteBatch(record, columns)
           this.#announced[shard]!.announce(batch)
-          this.#noteTimes(this.#announced[shard]!, batch, null)
+          this.#announced[shard]!.noteTimes(batch, null, this.#series.newest)
           await clock.sleep(0)
         }
       }
@@ -325,7 +327,7 @@ export class Endpoint {
       const verdicts = announced.judge(batch, this.#series.replicas)
       if (isNew) this.#entries(shard, offset, batch, verdicts)
       // A record rebuilt from the storage may hold unsent samples. Noting their times would drop them as duplicates when the log has them.
-      else if (isRebuilt !== true) this.#noteTimes(announced, batch, verdicts)
+      else if (isRebuilt !== true) announced.noteTimes(batch, verdicts, this.#series.newest)
       announced.release(batch)
     }
     if (isNew) this.#passed(shard, offset)
@@ -342,22 +344,6 @@ export class Endpoint {
     if (this.#reading.state === 'skipping') this.#reading = readTo(this.#reading, at)
   }
 
-  /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */
-  #noteTimes(
-    announced: AnnouncedSeries,
-    { length, refs, times, histograms, outOfOrderWindowMs }: WriteBatch,
-    verdicts: Uint8Array | null,
-  ): void {
-    const { newest } = this.#series
-    const note = (ref: number, timeMs: number, entry: number): void => {
-      const one = verdicts?.[entry] === verdict.duplicate ? -1 : (announced.refs[ref] ?? 0) - 1
-      if (one >= 0 && timeMs < newest[one]! - outOfOrderWindowMs) announced.refuse(entry)
-      else if (one >= 0 && timeMs > newest[one]!) newest[one] = timeMs
-    }
-    for (let i = 0; i < length; i++) note(refs[i]!, times[i]!, i)
-    histograms.forEach(({ ref, timeMs }, i) => note(ref, timeMs, length + i))
-  }
-
   /** The write shard for an entry; null if the entry is not sent now. */
   #writeShardOf(series: number, shard: number, offset: number, entry: number): WriteShard | null {
     const index = this.#series.hashes[series]! % this.#writeShards.length
@@ -367,17 +353,51 @@ export class Endpoint {
 
   #entries(shard: number, offset: number, batch: WriteBatch, verdicts: Uint8Array | null): void {
     const { options, clock, metrics } = this.#deps
-    const { refs, times, startTimes, bits, length, histograms } = batch
-    const late: number[] = []
+    const { length, histograms } = batch
     const exemplars = this.#exemplarsOf(batch)
+    const filter = new SampleFilter(options, this.#series, this.#stateless, clock.nowMs())
+    const taking: Taking = { shard, offset, batch, verdicts, filter, late: [], exemplars }
+    const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
+    const unknownBefore = this.#unknown
+    // The order does not depend on the options, because positions outlast a change of them.
+    const order = mixedOrder(batch)
+    const count = length + histograms.length
+    const first = order === null ? 0 : 2 * count
+    let newestMs = order === null ? this.#floats(taking, 0, length, 0) : -Infinity
+    for (let i = order === null ? length : 0; i < count; i++) {
+      const entry = order?.[i] ?? i
+      if (entry < length) newestMs = Math.max(newestMs, this.#floats(taking, entry, entry + 1, first + i))
+      else if (takesHistograms) newestMs = Math.max(newestMs, this.#histogram(taking, entry, first + i))
+    }
+    this.#sendLate(taking, first + count)
+    this.#sinceTurn += length
+    this.#rates.in += takesHistograms ? count : length
+    metrics.read('samples', length)
+    if (takesHistograms) metrics.read('histograms', histograms.length)
+    if (this.#unknown > 0 && unknownBefore === 0)
+      this.#deps.logger.error(
+        { shard: this.#shown(shard), offset, samples: this.#unknown },
+        'samples are not sent whose series were announced in records that are lost',
+      )
+    // The remaining exemplars belong to samples that are not sent.
+    if (exemplars !== null) for (const { length: count } of exemplars.values()) this.#drop('exemplars', count, 'dropped_series')
+    if (newestMs > this.#rates.newestMs) {
+      this.#rates.newestMs = newestMs
+      if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value) metrics.of(metrics.all.highestRead).set(newestMs / 1000)
+      if (newestMs / 1000 > metrics.all.highest.value) metrics.all.highest.set(newestMs / 1000)
+    }
+  }
+
+  /** Sends the floats [from, to), the first of which has `position`. Returns the time of the newest one. */
+  #floats({ shard, offset, batch, verdicts, filter, late, exemplars }: Taking, from: number, to: number, position: number): number {
+    const { refs, times, startTimes, bits } = batch
     const { refs: known, isWide } = this.#announced[shard]!
     const series = this.#series
-    const filter = new SampleFilter(options, series, this.#stateless, clock.nowMs())
     const { oldestMs } = filter
     const at = this.#at
     let newestMs = -Infinity
     let [tooOld, dropped, unknown] = [0, 0, 0]
-    for (let i = 0; i < length; i++) {
+    for (let i = from; i < to; i++, position++) {
       const one = (known[refs[i]!] ?? 0) - 1
       if (one < 0) {
         if (!isWide) unknown++
@@ -402,11 +422,11 @@ export class Endpoint {
         this.#drop('samples', 1, why)
         continue
       }
-      const writeShard = this.#writeShardOf(one, shard, offset, i)
+      const writeShard = this.#writeShardOf(one, shard, offset, position)
       if (writeShard === null) continue
       if (writeShard.isLate) writeShard.separate(false)
       at[shard * 2] = offset
-      at[shard * 2 + 1] = i + 1
+      at[shard * 2 + 1] = position + 1
       // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
       if (this.#classic !== null && this.#classic.has(one)) {
         this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), floatSender(this.#former, writeShard.builder, time))
@@ -424,29 +444,11 @@ export class Endpoint {
       }
       writeShard.added('samples', time, shard, own?.length)
     }
-    this.#sinceTurn += length
-    this.#rates.in += length
-    metrics.read('samples', length)
     this.#drop('samples', tooOld, 'too_old')
     this.#drop('samples', dropped, 'dropped_series')
     this.#drop('samples', unknown, 'unintentionally_dropped_series')
-    if (unknown > 0 && this.#unknown === 0)
-      this.#deps.logger.error(
-        { shard: this.#shown(shard), offset, samples: unknown },
-        'samples are not sent whose series were announced in records that are lost',
-      )
     this.#unknown += unknown
-    const taking = { shard, offset, batch, verdicts, filter, late }
-    if (histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null))
-      newestMs = Math.max(newestMs, this.#histograms(taking, exemplars))
-    if (late.length > 0) this.#sendLate(taking)
-    // The remaining exemplars belong to samples that are not sent.
-    if (exemplars !== null) for (const { length: count } of exemplars.values()) this.#drop('exemplars', count, 'dropped_series')
-    if (newestMs > this.#rates.newestMs) {
-      this.#rates.newestMs = newestMs
-      if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value) metrics.of(metrics.all.highestRead).set(newestMs / 1000)
-      if (newestMs / 1000 > metrics.all.highest.value) metrics.all.highest.set(newestMs / 1000)
-    }
+    return newestMs
   }
 
   /**
@@ -469,10 +471,10 @@ export class Endpoint {
     return false
   }
 
-  /** Sends late samples. Their positions are after those of all other entries of the record. */
-  #sendLate({ shard, offset, batch, filter, late }: Taking): void {
+  /** Sends late samples. Their positions begin at `first`, after those of all other entries of the record. */
+  #sendLate({ shard, offset, batch, filter, late }: Taking, first: number): void {
     const { refs, times, startTimes, bits, length, histograms } = batch
-    for (const entry of late) {
+    for (const entry of late.sort((a, b) => a - b)) {
       const sample = histograms[entry - length]
       const one = this.#announced[shard]!.refs[sample?.ref ?? refs[entry]!]! - 1
       const timeMs = sample?.timeMs ?? times[entry]!
@@ -484,7 +486,7 @@ export class Endpoint {
         if (why !== 'unwanted') this.#drop(sample === undefined ? 'samples' : 'histograms', 1, why)
         continue
       }
-      const position = length + histograms.length + entry
+      const position = first + entry
       const writeShard = this.#writeShardOf(one, shard, offset, position)
       if (writeShard === null) continue
       writeShard.separate(true)
@@ -509,48 +511,38 @@ export class Endpoint {
     if (count > 0) this.#deps.metrics.drop({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
   }
 
-  /** @returns the time of the newest histogram. */
-  #histograms({ shard, offset, batch, verdicts, filter, late }: Taking, exemplars: Map<number, SentExemplar[]> | null): number {
-    const { histograms, length } = batch
+  /** Sends a histogram. Returns its time, or −Infinity if it is a duplicate, late or of an unknown series. */
+  #histogram({ shard, offset, batch, verdicts, filter, late, exemplars }: Taking, entry: number, position: number): number {
+    const sample = batch.histograms[entry - batch.length]!
+    const { ref, timeMs, startTimeMs, histogram } = sample
     const series = this.#series
-    const counts: Partial<Record<DropReason, number>> = {}
-    const drop = (reason: DropReason): void => void (counts[reason] = (counts[reason] ?? 0) + 1)
-    let newestMs = -Infinity
-    histograms.forEach((sample, i) => {
-      const { ref, timeMs, startTimeMs, histogram } = sample
-      const one = (this.#announced[shard]!.refs[ref] ?? 0) - 1
-      if (one < 0) return this.#announced[shard]!.isWide ? undefined : drop('unintentionally_dropped_series')
-      if (verdicts?.[length + i] === verdict.duplicate) return
-      if (timeMs > series.newest[one]!) series.newest[one] = timeMs
-      else if (!this.#takesLate(shard, length + i, timeMs, series.newest[one]!, batch, late)) return
-      newestMs = Math.max(newestMs, timeMs)
-      const why = filter.dropsHistogram(one, sample)
-      if (why !== null && why !== 'unwanted') return drop(why)
-      // A histogram that is not sent still ends the classic series of its predecessors.
-      if (why !== null && this.#classic?.has(one) !== true) return
-      const isConverted = filter.converts(sample)
-      const entry = length + i
-      const writeShard = this.#writeShardOf(one, shard, offset, entry)
-      if (writeShard === null) return
-      if (writeShard.isLate) writeShard.separate(false)
-      this.#at[shard * 2] = offset
-      this.#at[shard * 2 + 1] = entry + 1
-      if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
-        const labels = writeShard.builder.labelsOf(series.form(one))
-        if (isConverted) this.#classic.send(one, labels, histogram, floatSender(this.#former, writeShard.builder, timeMs, startTimeMs))
-        else this.#classic.end(one, labels, floatSender(this.#former, writeShard.builder, timeMs))
-      }
-      if (why !== null) return writeShard.added('samples', timeMs, shard)
-      const own = exemplars?.get(ref) ?? []
-      exemplars?.delete(ref)
-      writeShard.builder.startTimeMs = isConverted ? 0 : startTimeMs
-      if (!isConverted) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
-      writeShard.added('histograms', timeMs, shard, isConverted ? 0 : own.length)
-    })
-    this.#rates.in += histograms.length
-    this.#deps.metrics.read('histograms', histograms.length)
-    for (const reason in counts) this.#drop('histograms', counts[reason as DropReason]!, reason as DropReason)
-    return newestMs
+    const one = (this.#announced[shard]!.refs[ref] ?? 0) - 1
+    if (one < 0 && !this.#announced[shard]!.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
+    if (one < 0 || verdicts?.[entry] === verdict.duplicate) return -Infinity
+    if (timeMs > series.newest[one]!) series.newest[one] = timeMs
+    else if (!this.#takesLate(shard, entry, timeMs, series.newest[one]!, batch, late)) return -Infinity
+    const why = filter.dropsHistogram(one, sample)
+    if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
+    // A histogram that is not wanted still ends the classic series of its predecessors.
+    const onlyEnds = why === 'unwanted' && this.#classic?.has(one) === true
+    const writeShard = why === null || onlyEnds ? this.#writeShardOf(one, shard, offset, position) : null
+    if (writeShard === null) return timeMs
+    if (writeShard.isLate) writeShard.separate(false)
+    this.#at[shard * 2] = offset
+    this.#at[shard * 2 + 1] = position + 1
+    const isConverted = filter.converts(sample)
+    if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
+      const labels = writeShard.builder.labelsOf(series.form(one))
+      if (isConverted) this.#classic.send(one, labels, histogram, floatSender(this.#former, writeShard.builder, timeMs, startTimeMs))
+      else this.#classic.end(one, labels, floatSender(this.#former, writeShard.builder, timeMs))
+    }
+    const own = exemplars?.get(ref) ?? []
+    if (!onlyEnds) exemplars?.delete(ref)
+    const isNative = !isConverted && !onlyEnds
+    writeShard.builder.startTimeMs = isNative ? startTimeMs : 0
+    if (isNative) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
+    writeShard.added(onlyEnds ? 'samples' : 'histograms', timeMs, shard, isNative ? own.length : 0)
+    return timeMs
   }
 
   /** The exemplars of a record by ref; null if there are none to send. */

@@ -1,0 +1,25 @@
+// The order in which an endpoint handles the entries of a record. Entries are numbered with the floats first and then the histograms, and
+// that is the usual order. With n entries in the record, the index in a position (positions.ts) is:
+//
+//                  samples               late samples
+//   usual order    entry                 n + entry
+//   mixed order    2n + rank in order    3n + entry
+//
+// Earlier releases used the usual order for all records. The ranges do not overlap, so that their positions skip nothing in mixed order.
+import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
+import { HistogramOrder } from '../storage-shard/shared/histogram-order.ts'
+
+/** If a histogram is older than a float of its series, returns all entries in the order in which the storage appends them; else null. */
+export function mixedOrder({ length, refs, times, histograms }: WriteBatch): number[] | null {
+  if (length === 0 || histograms.length === 0) return null
+  const order = new HistogramOrder(histograms, (index) => histograms[index]!.ref)
+  const entries: number[] = []
+  const addHistogram = (index: number): void => void entries.push(length + index)
+  for (let i = 0; i < length; i++) {
+    order.before(refs[i]!, times[i]!, addHistogram)
+    entries.push(i)
+  }
+  if (entries.length === length) return null
+  order.rest(addHistogram)
+  return entries
+}
