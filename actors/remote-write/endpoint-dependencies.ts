@@ -25,7 +25,7 @@ export type EndpointDependencies = Readonly<{
   metrics: EndpointMetrics
   userAgent: string
   /** The metadata that version 2 sends with a series, by metric name; undefined for none. */
-  metadata?: Pick<SeriesMetadata, 'of' | 'since'> | undefined
+  metadata?: Pick<SeriesMetadata, 'of' | 'since' | 'mayLack'> | undefined
   /** Whether labels contain the type and unit of series. */
   typeAndUnitLabels?: boolean
   /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */

@@ -220,7 +220,7 @@ export class Endpoint {
         await this.#wake.wait(log.pollMs ?? pollMs)
         continue
       }
-      this.#take(next.shard, next.record)
+      await this.#take(next.shard, next.record)
       if (this.#sinceTurn < samplesPerTurn) continue
       this.#sinceTurn = 0
       await clock.sleep(0)
@@ -290,9 +290,7 @@ export class Endpoint {
           await this.#wake.wait(this.#deps.log.pollMs ?? pollMs)
           continue
         }
-        // The type of a new series may be known only since this record was written, so older metadata is refreshed first.
-        if (this.#stateless !== null) await this.#deps.metadata?.since(decodeWriteBatch(next.record.bytes, columns).appendedMs)
-        this.#take(next.shard, next.record)
+        await this.#take(next.shard, next.record)
         if (this.#sinceTurn < samplesPerTurn) continue
         this.#sinceTurn = 0
         await clock.sleep(0)
@@ -303,7 +301,7 @@ export class Endpoint {
     }
   }
 
-  #take(shard: number, { offset, publisher, sequence, bytes, isRebuilt }: SendableRecord): void {
+  async #take(shard: number, { offset, publisher, sequence, bytes, isRebuilt }: SendableRecord): Promise<void> {
     const announced = this.#announced[shard]!
     this.#sinceTurn += 50
     const isNew = offset >= this.#at[shard * 2]!
@@ -324,6 +322,12 @@ export class Endpoint {
         if (isNew) this.#passed(shard, offset)
         return
       }
+      if (isNew && this.#stateless !== null) {
+        await this.#awaitMetadata(this.#stateless, announced, bytes)
+        if (this.#stopping) return
+        // Other readers may have used the columns meanwhile.
+        batch = decodeWriteBatch(bytes, columns)
+      }
       const verdicts = announced.judge(batch, this.#series.replicas)
       if (isNew) this.#entries(shard, offset, batch, verdicts)
       // A record rebuilt from the storage may hold unsent samples. Noting their times would drop them as duplicates when the log has them.
@@ -331,6 +335,14 @@ export class Endpoint {
       announced.release(batch)
     }
     if (isNew) this.#passed(shard, offset)
+  }
+
+  /** The type of a new series may be known only since its record was written, and after a restart only once its target is scraped. */
+  async #awaitMetadata(stateless: StatelessSeries, { refs }: AnnouncedSeries, bytes: Uint8Array): Promise<void> {
+    const { metadata } = this.#deps
+    await metadata?.since(this.#appendedMs)
+    const lacks = (): boolean => stateless.lacksMetadata(decodeWriteBatch(bytes, columns), refs, (one) => this.#series.isSent(one))
+    while (!this.#stopping && metadata?.mayLack(this.#appendedMs) === true && lacks()) await metadata.since(Infinity)
   }
 
   #shown(shard: number): number {

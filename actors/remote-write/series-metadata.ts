@@ -20,6 +20,8 @@ const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
  * How long metadata is kept after its last report. The staleness markers of a metric are sent after targets stop reporting it.
  */
 const keptMs = 10 * 60_000
+/** How long after the start targets may still lack their first scrape: the default scrape interval, plus discovery and a slow scrape. */
+const firstScrapeMs = 90_000
 
 export type SeriesMetadataDependencies = Readonly<{
   metadata: () => Promise<readonly SentMetadata[]>
@@ -38,9 +40,14 @@ export class SeriesMetadata {
   #asking: Promise<void> | null = null
   /** The start time of the last successful refresh. */
   #knownMs = -Infinity
+  readonly #startedMs: number
+  /** The monotonic time by which all targets are taken to have been scraped. */
+  readonly #scrapedMs: number
 
   constructor(deps: SeriesMetadataDependencies) {
     this.#deps = deps
+    this.#startedMs = deps.clock.nowMs()
+    this.#scrapedMs = deps.clock.monotonicMs() + firstScrapeMs
   }
 
   /** The metadata for a series with this name; null if it is not known yet, or doesn't exist. */
@@ -55,6 +62,11 @@ export class SeriesMetadata {
     const types = cut > 0 ? suffixes[name.slice(cut)] : undefined
     const family = types === undefined ? undefined : this.#known.get(name.slice(0, cut))
     return family !== undefined && types!.includes(family.type) ? family : null
+  }
+
+  /** Whether metadata for a record of this time may still arrive, because it predates the start and targets have yet to be scraped. */
+  mayLack(appendedMs: number): boolean {
+    return appendedMs < this.#startedMs && this.#deps.clock.monotonicMs() < this.#scrapedMs
   }
 
   /** Refreshes the cache unless it is newer than this wall-clock time. Waits so as to refresh at most once per second. */

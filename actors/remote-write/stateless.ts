@@ -2,7 +2,14 @@
 // requests. Samples without this metadata are not sent. Source: prometheus storage/remote/queue_manager.go.
 import { labelValue, metricName, type Labels } from '../../src/model/labels.ts'
 import { isMetricType, metricTypeLabel, type Metadata } from '../../src/model/metadata.ts'
+import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import type { DropReason } from './metrics.ts'
+
+/** The series that the server itself writes for scrapes and alerts. No target reports their metadata. */
+const ownNames: ReadonlySet<string> = new Set([
+  'up', 'scrape_duration_seconds', 'scrape_samples_scraped', 'scrape_samples_post_metric_relabeling', 'scrape_series_added',
+  'scrape_timeout_seconds', 'scrape_sample_limit', 'scrape_body_size_bytes', 'ALERTS', 'ALERTS_FOR_STATE',
+]) // prettier-ignore
 
 export class StatelessSeries {
   readonly #metadataOf: (name: string) => Partial<Metadata> | null
@@ -24,6 +31,20 @@ export class StatelessSeries {
     this.#known[series] = type !== 'unknown' && isMetricType(type) ? type : `=${name}`
     if (/_(sum|count)$/.test(name)) this.#totals.add(series)
     else this.#totals.delete(series)
+  }
+
+  /**
+   * Whether a record has a sample to send whose metadata is missing, but may be reported yet.
+   * @param seriesOf ref → series + 1.
+   */
+  lacksMetadata({ length, refs, histograms }: WriteBatch, seriesOf: Uint32Array, isSent: (series: number) => boolean): boolean {
+    const lacks = (ref: number): boolean => {
+      const series = (seriesOf[ref] ?? 0) - 1
+      if (series < 0 || !isSent(series) || !this.#known[series]!.startsWith('=')) return false
+      const name = this.#known[series]!.slice(1)
+      return !ownNames.has(name) && this.#metadataOf(name) === null
+    }
+    return refs.subarray(0, length).some(lacks) || histograms.some(({ ref }) => lacks(ref))
   }
 
   /**
