@@ -184,3 +184,16 @@ describe('damaged blocks', () => {
     expect(refused).toBeGreaterThan(3)
   })
 })
+
+it.each([
+  ['snapshot', /snapshot-/],
+  ['log segment', /\/log\//],
+])('a flipped bit in the version of a %s is damage, not a newer format', async (_, pattern) => {
+  const { world: closed, model } = await filled(seededRng(1), 'closed', false)
+  const world = new StorageWorld(closed.disk.copy(seededRng(2)), closed.clock.nowMs(), options)
+  const path = world.files().findLast((one) => pattern.test(one))
+  world.disk.damage(path, 4, Uint8Array.of(world.disk.read(path)[4] ^ 4))
+  const storage = await world.open()
+  expect(model.differences(await world.run(readAll(storage)))).toEqual([])
+  expect(world.errors.join()).toContain(path)
+})

@@ -6,8 +6,8 @@
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
-import { snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
+import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
+import { checkSnapshot, snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
 import { baseMagic } from '../../../actors/remote-write/positions-file.ts'
 
 /**
@@ -42,15 +42,16 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
     const { version } = jsonOf(disk, `${own}/${name}`)
     if (typeof version === 'number') refuse(name, version, known)
   }
-  const binary = (directory: string, prefix: string, magic: number, known: number): void => {
+  const binary = (directory: string, prefix: string, magic: number, known: number, check: Check): void => {
     for (const name of disk.list(`${own}/${directory}`)) {
       if (!name.startsWith(prefix) || name.endsWith('.tmp')) continue
       const [first, second] = firstWords(disk, `${own}/${directory}/${name}`)
-      if (first === magic) refuse(`${directory}/${name}`, second, known)
+      if (first !== magic || second <= known) continue
+      if (!hasDamagedVersion(disk.read(`${own}/${directory}/${name}`), name, known, check)) refuse(`${directory}/${name}`, second, known)
     }
   }
-  binary('log', '', segmentMagic, segmentVersion)
-  for (const shard of disk.list(`${own}/shards`)) binary(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion)
+  binary('log', '', segmentMagic, segmentVersion, (bytes, name) => checkSegmentHead(bytes, Number.parseInt(name)))
+  for (const shard of disk.list(`${own}/shards`)) binary(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion, checkSnapshot)
   // The last letter of their magic number is the version
   for (const name of disk.list(`${own}/remote-write`)) {
     if (!name.startsWith('base-')) continue
@@ -58,6 +59,19 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
     const digit = (word: number): number => (word >>> 24) - 0x30
     if ((magic ^ baseMagic) << 8 === 0 && digit(magic) < 10) refuse(`remote-write/${name}`, digit(magic), digit(baseMagic))
   }
+}
+
+/** Returns null if a file is valid, else the problem. */
+type Check = (bytes: Uint8Array, name: string) => string | null
+
+/** Whether the file's checksum matches once a known version is put back. Then damage has changed that number, not a newer program. */
+function hasDamagedVersion(file: Uint8Array, name: string, known: number, check: Check): boolean {
+  const bytes = new Uint8Array(file)
+  for (let version = known; version >= 1; version--) {
+    new DataView(bytes.buffer).setUint32(4, version, true)
+    if (check(bytes, name) === null) return true
+  }
+  return false
 }
 
 /** The content of a JSON file. Empty if it is missing or damaged, which is reported by the code that needs the file. */

@@ -123,12 +123,13 @@ describe('storage of one machine', () => {
     const files = () => Object.fromEntries(readdirSync(own, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
       .map(({ parentPath, name }) => [join(parentPath, name), readFileSync(join(parentPath, name), 'latin1')])) // prettier-ignore
     const find = (part) => Object.keys(files()).find((name) => name.includes(part))
-    const word = (value, at) => (bytes) => void bytes.writeUInt32LE(value, at)
+    // A newer file differs in more than its version, if only in the checksum
+    const version = (value) => (bytes) => void bytes.fill(1, 8, 20).writeUInt32LE(value, 4)
     const json = (value) => () => Buffer.from(JSON.stringify(value))
     const rows = [
       [join(own, 'layout.json'), json({ version: layoutVersion + 1, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
-      [find('snapshot-'), word(4, 4), 'it has version 4 of its format, and this program reads 3. Start the Promhive that wrote it, or a newer one'],
-      [find('.log'), word(3, 4), 'has version 3'],
+      [find('snapshot-'), version(4), 'it has version 4 of its format, and this program reads 3. Start the Promhive that wrote it, or a newer one'],
+      [find('.log'), version(3), 'has version 3'],
       [join(own, 'takeover.json'), json({ version: 3 }), 'has version 3'],
       [join(own, 'remote-write/places.json'), json({ version: 2 }), 'has version 2'],
       [join(own, 'remote-write/base-0-1'), () => Buffer.from('PRB2 and more'), 'has version 2'],
