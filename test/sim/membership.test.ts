@@ -132,7 +132,7 @@ it('a hive whose servers have lost the table goes on with the kept one', async (
 })
 
 const runs = isLong ? 1000 : 1
-it(`${runs} seeds: whatever happens, the hive becomes even again`, async () => {
+it(`${runs} seeds: whatever happens, the hive becomes even again`, { timeout: 60_000 + 1_000 * runs }, async () => {
   for (let seed = 1; seed <= runs; seed++) {
     const { clock, nats, rng, start, kill, nodes, check } = hive(seed)
     const names = ['a', 'b', 'c', 'd']

@@ -88,6 +88,11 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
       const paths = world.files().filter((path) => pattern.test(path))
       const damaged = paths[rng.below(paths.length)]!
       const what = change(world, damaged, rng)
+      // A higher version of the whole directory is never doubted
+      if (damaged.endsWith('.json') && /"version":[3-9],/.test(Buffer.from(world.disk.read(damaged)).toString())) {
+        await expect(world.open(), what).rejects.toMatchObject({ code: 'STORAGE_NEWER' })
+        continue
+      }
       const storage = (await world.open())!
       const found = (await world.run(readAll(storage)))!
       const wrong = model.differences(found)
