@@ -39,8 +39,14 @@ alerting: {alertmanagers: [{static_configs: [{targets: ['${alertmanagers[0]}:909
     const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 240_000, configuration: (version) => versions[version] })
     calm(world)
     const addedHosts = Array.from({ length: added }, (__, i) => `n${i}`)
+    const scrapedMs = new Map()
+    let longestGapMs = 0
     for (const host of [...hosts, ...addedHosts])
-      world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: utf8Bytes('') }))
+      world.network.serve(host, () => {
+        longestGapMs = Math.max(longestGapMs, world.clock.nowMs() - (scrapedMs.get(host) ?? Infinity))
+        scrapedMs.set(host, world.clock.nowMs())
+        return { status: 200, headers: { 'content-type': 'text/plain' }, body: utf8Bytes('') }
+      })
     const paged = []
     world.network.serve('pager', ({ body }) => {
       for (const { labels, status } of JSON.parse(utf8Text(body)).alerts) paged.push(`${labels.alertname} ${status}`)
@@ -62,7 +68,8 @@ alerting: {alertmanagers: [{static_configs: [{targets: ['${alertmanagers[0]}:909
         const groups = (await listed(channels.ruleGroups)).flat().map((group) => group.name)
         expect(groups).toEqual([...new Set(groups)])
         const targets = (await listed(channels.activeTargets)).map((list) => list.map(({ scrapeUrl }) => new URL(scrapeUrl).hostname))
-        expect(targets.flat()).toEqual(expect.arrayContaining(hosts))
+        // A target whose labels have changed may move, which its new node learns from the next heartbeat
+        if (seconds > 1) expect(targets.flat()).toEqual(expect.arrayContaining(hosts))
         // Discovery reports changes every five seconds, and the pool applies them up to five seconds later
         if (seconds < 15) continue
         // The planner checks the balance now and then, and two nodes scrape a target for three seconds when it moves
@@ -71,6 +78,7 @@ alerting: {alertmanagers: [{static_configs: [{targets: ['${alertmanagers[0]}:909
         for (const { length } of targets) expect(length).toBeLessThanOrEqual(15 + added)
       }
     }
+    expect(longestGapMs).toBeLessThanOrEqual(20_000)
     expect(paged).toEqual(pages)
     expect(world.log.filter((line) => line.includes('BUG'))).toEqual([])
     world.end()
