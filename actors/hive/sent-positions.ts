@@ -8,7 +8,7 @@ import { count, integer, list, object, text, withDefault } from '../../src/base/
 import type { Clock } from '../../src/ports/clock.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
 import type { Base } from '../remote-write/announced.ts'
-import type { EndpointPositions } from '../remote-write/positions.ts'
+import { isBefore, type EndpointPositions } from '../remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../remote-write/positions-file.ts'
 import { retryMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
@@ -49,6 +49,10 @@ export function decodeSent(bytes: Uint8Array): Sent {
 /** The first record that some endpoint still needs; Infinity without endpoints. */
 export function neededOf({ endpoints }: Sent): number {
   return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
+}
+
+function isSending({ done, sending }: EndpointPositions): boolean {
+  return done.some((row, i) => isBefore(row, sending[i] ?? row))
 }
 
 /** Adapts positions to a replacement log that starts at `begin`. In-flight requests from the lost log cannot be repeated unchanged. */
@@ -117,7 +121,9 @@ export class SentPositions implements PositionStore {
   async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
     this.#endpoints = new Map(endpoints)
     const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
-    if (isNew || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
+    // Otherwise only the next request would store that the last one has ended, and the children of a split wait for that.
+    const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
+    if (isNew || hasEnded || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
     return this.#stored
   }
 

@@ -1,5 +1,5 @@
 // A hive grows from 2 nodes and 4 shards to 8 nodes and 32 shards under writes, and nodes are killed while shards split. One real
-// Prometheus gets the same writes, and another one the hive's remote write. All three, and a server on the hive's backup, must agree.
+// Prometheus gets the same writes, and two others the hive's remote write. They, and a server on the hive's backup, must agree.
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
@@ -43,18 +43,22 @@ async function answer(server: Server, query: string, timeMs: number) {
 
 it.skipIf(missing)(`a hive grows to 8 nodes and 32 shards ${missing}`, { timeout: 3 * waitMs }, async () => {
   const nats = await startNats()
-  const [reference, receiver] = [await startReference({ 'prometheus.yml': '' }), await startReference({ 'prometheus.yml': '' })]
+  const [reference, inOrder] = [await startReference({ 'prometheus.yml': '' }), await startReference({ 'prometheus.yml': '' })]
+  const receiver = await startReference({ 'prometheus.yml': 'storage: {tsdb: {out_of_order_time_window: 1h}}' })
   const nodes: { home: ServerHome; server: Server | null }[] = []
   const alone = new ServerHome({ config: '' })
   let logs = ''
   onTestFinished(async () => {
     for (const { home, server } of nodes) await server?.stop('SIGKILL').then(() => home.remove())
-    await Promise.all([nats.close(), reference.stop(), receiver.stop()])
+    await Promise.all([nats.close(), reference.stop(), receiver.stop(), inOrder.stop()])
     alone.remove()
   })
   const addNode = async (): Promise<void> => {
-    const config = `rule_files: [rules.yml]
-remote_write: [{url: '${receiver.server.url}/api/v1/write', write_relabel_configs: [{source_labels: [__name__], regex: written, action: keep}]}]`
+    const endpoints = [receiver, inOrder].map(
+      ({ server }) =>
+        `{url: '${server.url}/api/v1/write', write_relabel_configs: [{source_labels: [__name__], regex: written, action: keep}]}`,
+    )
+    const config = `rule_files: [rules.yml]\nremote_write: [${endpoints}]`
     const flags = ['--web.enable-admin-api', '--web.enable-remote-write-receiver', '--storage.workers=2', '--cluster.shards=4']
     flags.push(`--cluster.nats=${nats.url}`, `--cluster.name=n${nodes.length}`, '--storage.tsdb.block-reload-interval=5s')
     const home = new ServerHome({ config, files: { 'rules.yml': rules }, flags, listen: `127.0.0.1:${await freePort()}` })
@@ -128,10 +132,17 @@ remote_write: [{url: '${receiver.server.url}/api/v1/write', write_relabel_config
   for (const server of running()) await expectAll(server)
   expect(await running()[0].value(`min_over_time(writers[${endMs - splitMs}ms])`, endMs)).toBe(400)
   expect(await running()[0].value(`max_over_time(writers[${endMs - splitMs}ms])`, endMs)).toBe(400)
-  const count = (server: Server) => server.value('sum(count_over_time(written[1h]))', endMs)
-  const total = await count(reference.server)
-  await until('the receiver has all samples', async () => (await count(receiver.server)) === total, 120_000, 1_000)
+  const counts = (server: Server) => answer(server, 'count_values by (writer) ("samples", count_over_time(written[1h]))', endMs)
+  await expect.poll(() => counts(receiver.server), { timeout: 60_000, interval: 1_000 }).toEqual(await counts(reference.server))
   expect(await answer(receiver.server, 'written[1h]', endMs)).toEqual(written)
+  // A sample that was spooled while a replica was down may follow a newer one from another node, and this receiver refuses it then
+  const undelayed = async (server: Server) =>
+    (await server.samples('written[1h]', endMs))
+      .flatMap(({ metric, values }) => values.map(([timeMs]) => [metric.writer, metric.n, timeMs]))
+      .filter(([name, , timeMs]) => !writers[name === 'a' ? 0 : 1].delayed.has(timeMs))
+      .map(String)
+      .sort()
+  await expect.poll(() => undelayed(inOrder.server), { timeout: 30_000, interval: 2_000 }).toEqual(await undelayed(reference.server))
   expect(await tool(running()[0], 'backup', alone.dataDirectory)).toMatchObject({ code: 0 })
   nodes.push({ home: alone, server: await alone.start() })
   await expectAll(running().at(-1))

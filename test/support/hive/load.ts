@@ -63,6 +63,8 @@ export class Writer {
   newestMs = 0
   /** Longest time until a sample was acknowledged, since it was last set to 0. */
   slowestMs = 0
+  /** The timestamps of samples whose write took a second or more. They may have been spooled. */
+  readonly delayed = new Set<number>()
   readonly statuses = new Map<number, number>()
 
   constructor(name: string, series: number, nodes: () => readonly Server[], lone: () => Server) {
@@ -97,6 +99,7 @@ export class Writer {
         await sleep(50)
       }
       this.slowestMs = Math.max(this.slowestMs, performance.now() - startMs)
+      if (performance.now() - startMs >= 1_000) this.delayed.add(timeMs)
       while ((await this.#post(this.#lone(), body)) !== 204) await sleep(50)
       this.newestMs = timeMs
       this.acknowledged = step

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../../src/base/metrics.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
-import { decodeSent, encodeSent } from '../../../../actors/hive/sent-positions.ts'
+import { decodeSent, encodeSent, SentPositions } from '../../../../actors/hive/sent-positions.ts'
 import { nextStep, ShardSender } from '../../../../actors/hive/shard-sender.ts'
 
 const view = { isSending: false, isLost: false, isHeld: true, isLeader: true, isPartitioned: false }
@@ -89,4 +89,19 @@ it('waits for a node that still sends, but not for ever', async () => {
   await one.poll()
   expect(decodeSent(at.stored).owner).toBe(1)
   await one.stop()
+})
+
+it('stores the end of a request at once, and other progress without a request every 30 s', async () => {
+  const clock = simulatedClock(1.7e12)
+  let [stored, version] = [null, 0]
+  const value = { write: async (bytes) => ((stored = decodeSent(bytes)), ++version) }
+  const positions = await SentPositions.take({ shard: 0, node: 1, epoch: 1, value, clock, allows: async () => true }, null)
+  const at = (done, sending = done) => ({ done: [Float64Array.of(done, 0)], sending: [Float64Array.of(sending, 0)] })
+  const saved = async (progress) => (await positions.write(new Map([['one', progress]]), false), stored.endpoints.get('one'))
+  await positions.note('one', at(1, 5))
+  expect(await saved(at(5))).toEqual(at(5))
+  await clock.advance(29_000)
+  expect(await saved(at(9))).toEqual(at(5))
+  await clock.advance(2_000)
+  expect(await saved(at(9))).toEqual(at(9))
 })
