@@ -66,7 +66,8 @@ async function writeFiles(disk, record) {
   shard.apply(1, 1, 1, record, new Float64Array(countsLength), [])
   // Not compressed, because the output of Zstandard may differ between versions of Node
   finishSteps(writeSnapshot(disk, '/data', { ...shard.state(), packs: false }))
-  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks: { of: () => [] }, hasCutsAhead: () => false }).apply(0, 1, [])
+  const blocks = { of: () => [], foreign: () => [] }
+  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks, hasCutsAhead: () => false }).apply(0, 1, [])
 
   const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)
