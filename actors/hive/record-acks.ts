@@ -1,12 +1,13 @@
 // Sends and receives acks. After applying a record, the shard leader sends its writer an ack that lists the rejected samples. Only then is
 // the append complete, so a later query to the leader sees the samples.
 //
-// Two rules cover a change of leader. The old leader keeps sending acks for a while, because the new one may have a large backlog. The new
-// leader holds its acks until the old one has stepped down or timed out: a leader that was just partitioned still serves queries, and would
-// omit acknowledged samples without a warning.
+// Two rules cover a change of leader:
+// - The old leader keeps sending acks for a while. The new one may still have many records to apply, and writers would wait for it.
+// - The new leader holds its acks while the old one may still believe that it leads. An old leader that was just partitioned still serves
+//   queries but gets no new records, so its responses would lack acknowledged samples without a warning.
 //
-// An ack also names the newest incarnation of the writer's node that the replica knows. The writer checks this first. If it has been
-// superseded, it ignores the ack, which may be for a record of the newer process.
+// Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack has the epoch of the
+// node's newest incarnation that the replica has seen. An older incarnation learns from it that it is superseded, and ignores the ack.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { acknowledgerOf, type Membership } from '../membership/membership.ts'
@@ -18,20 +19,25 @@ import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /**
  * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
- * `modulus`: that of the replica, which has applied only the series that it has (split-writer.ts); 1 if the hive has never split.
+ * `modulus`: tells which series the replica has; 1 if the hive has never split. If the shard was split after the record was written, the
+ * ack covers only the series that stayed in the shard (split-writer.ts).
  */
 export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean, modulus: number) => void
 type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
 /**
- * Acks for one writer. `offsets` is a flat list of (shard, offset) pairs; `refusals` and `partial` hold indexes into it.
- * `moduli[n]` belongs to the nth pair, and is 1 if it is missing.
+ * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
+ * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in `offsets`.
+ * `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
  * `epoch` is that of the writer's newest incarnation; older versions omit it.
  */
 type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[]; moduli?: number[] }
 
 /** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
 const batchBytesMax = 256 << 10
-/** The longest that an ack is held. An old leader that still claims the shard by then is connected, and receives the records too. */
+/**
+ * The longest that an ack is held. By then a partitioned old leader has stepped down. One whose heartbeats still say that it leads is
+ * connected, so it receives the records too.
+ */
 const claimedMsMax = unresponsiveMs + 1_000
 
 const subjectOf = (node: NodeId): string => `hive.applied.${node}`
@@ -45,9 +51,9 @@ export class RecordAcks {
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
   readonly #waiting = new Map<number, AckBatch>()
-  /** Acks of records that were applied while this node was partitioned. */
+  /** Acks of records that were applied while this node was partitioned. They wait until heartbeats can show who leads. */
   readonly #unsure: Applied[] = []
-  /** By shard: held acks, in order. Acks are cumulative: sending a later one first would hide earlier rejections. */
+  /** By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all earlier records. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
   #onApplied: OnApplied = () => {}
 
@@ -120,8 +126,8 @@ export class RecordAcks {
   }
 
   /**
-   * Whether another node may still act as leader. A node that was partitioned together with its NATS server kept receiving its own
-   * heartbeats, so after a recent NATS failure, a peer that looked dead may have led this shard until now.
+   * Whether another node may still act as leader. Normally its heartbeats say so. But just after a NATS failure, their absence proves
+   * nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the shard.
    */
   #mayBeClaimed(shard: ShardId): boolean {
     const { table, number } = this.#membership
@@ -129,13 +135,13 @@ export class RecordAcks {
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
-    // The table lists this node first, so another one can have led only during a longer outage, in which it looked dead from here.
+    // This node is the preferred leader. A peer took over only if the outage was long, and then that peer still looks dead from here.
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
   #appliedNow(...[shard, offset, refusals, publisher, isPartial, modulus]: Applied): void {
     const { number, fence } = this.#membership
-    // This replica is about to be sealed or abandoned, so writers must keep their records.
+    // A fenced process leaves the hive with its replicas. Without an ack, writers keep their records for the next leader.
     if (fence !== null) return
     const nowMs = this.#clock.monotonicMs()
     if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
