@@ -1,5 +1,6 @@
-// Logs an error when the table shows that records were permanently lost together with a shard's log. So that the error appears once per
-// hive, only the planner logs it, and only after no further loss has been recorded for `logAfterMs`.
+// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster API and tool.
+// So that one incident gives one error, only the planner logs it, and only after no further loss has been recorded for `logAfterMs`.
+// A node does not log losses from before its start; the API and the metrics keep showing them.
 import type { Logger } from '../../src/base/logger.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import { goneOf } from '../../cluster/placement/later-logs.ts'
@@ -10,18 +11,25 @@ import { logAfterMs } from '../membership/timers.ts'
 
 export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
 
+/**
+ * For this many checks, the other nodes stand by in case the planner dies before it has logged a loss. The planner's own check may come one
+ * interval later than theirs, and its death takes less than another to notice.
+ */
+const standbyChecks = 3
+
 /** Starts watching the table. Returns a function that stops watching. */
 export function logDataLoss({ membership, clock, logger }: DataLossLoggerDependencies): () => void {
   const newestMs = (): number => goneOf(membership.table)?.toMs ?? 0
   let loggedMs = newestMs()
   let seenMs = loggedMs
+  let quietChecks = 0
   return every(clock, logAfterMs, () => {
-    const wasSeen = seenMs === newestMs()
+    quietChecks = seenMs === newestMs() ? quietChecks + 1 : 0
     seenMs = newestMs()
-    if (!wasSeen || seenMs <= loggedMs) return
+    if (quietChecks === 0 || quietChecks > standbyChecks || seenMs <= loggedMs || !isPlanner(membership)) return
     loggedMs = seenMs
     const gone = goneStatus(membership.table)!
-    if (isPlanner(membership)) logger.error(gone, describeGone(gone))
+    logger.error(gone, describeGone(gone))
   })
 }
 
