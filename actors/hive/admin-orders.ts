@@ -1,4 +1,5 @@
-// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data.
+// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs it
+// on this node.
 import type { AdminOrder } from '../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
@@ -7,9 +8,10 @@ import { longDeadlineMs } from '../membership/timers.ts'
 import type { Peers } from './peers.ts'
 
 /**
- * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped, except by `cleanTombstones`, which must
- * erase deleted samples from every disk. A snapshot or backup also fails if it may lack a shard.
- * @param only the name of the only node that gets the order.
+ * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones` must erase deleted
+ * samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the live nodes, this one included, have all
+ * shards between them.
+ * @param only the name of a single node to ask, even if it is unresponsive. Used to read the files of a backup from the node that has them.
  */
 export async function orderOthers(
   order: AdminOrder,
@@ -24,7 +26,8 @@ export async function orderOthers(
   )
   const demandAllShards = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
-    // A node must have the shard both before and after the order: a moving shard could be missing from the snapshots of both its nodes.
+    // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so a shard that moves
+    // may reach its new node after that node's snapshot, and leave the old node before the old node's.
     const isKept = (node: number, shard: number): boolean =>
       recipients.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
     // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.

@@ -1,10 +1,16 @@
-// A node's access to the shard logs in NATS JetStream. A record that NATS has not accepted within a second is spooled to disk and sent
-// later (spool.ts); shards drop duplicates. NATS may also lose records that it has accepted, so the writer keeps each one until some
-// seconds after its ack. When a new log replaces a lost one, the writer resends these records.
-// It first repeats the labels of the series whose refs are in use, its open series, because the replica that the new log continues from may
-// not know them. A superseded process resends its unacked records in the same way, under another publisher id (fenced-exit.ts).
+// A node's access to the shard logs in NATS JetStream. NATS may be down, and may even lose records that it has accepted, so a record of
+// this node goes through these states:
 //
-// The class also tracks whether NATS responds, and which records this node still needs. The logs are trimmed in trimming.ts.
+//   sent      If NATS has not accepted it within a second, it is spooled to disk and sent later (spool.ts).
+//   unacked   NATS has accepted it, but no replica has applied it. It is kept in memory, and spooled if the ack takes too long.
+//   recent    A replica has applied and acked it. It is kept for some more seconds, until the replicas have it on their disks.
+//
+// When a new log replaces a lost one, the unacked and recent records are resent. Announcements of the node's open series go first, because
+// the replica that the new log continues from may not know their refs. A superseded process resends its unacked records in the same way,
+// under another publisher id (fenced-exit.ts).
+//
+// The class also passes the logs' records to the local replicas, and tracks whether NATS responds and which records this node still needs.
+// The logs are trimmed in trimming.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import { parentOf } from '../../protocols/bus/shard-numbers.ts'
@@ -49,6 +55,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #written: Offset[] = []
   /** By shard: the offset of this node's last record that a replica has acked. */
   readonly #applied: Offset[] = []
+  /** Up to what time each local replica is known to be complete. */
   readonly confirmed = new ConfirmedEnds()
   /** By shard: the first offset that the local replica would need after a restart. */
   readonly #needed = new Map<ShardId, Offset>()
@@ -72,19 +79,22 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #announcer: Announcer | null = null
   /** By shard: first offset of the current log. */
   readonly #logs: number[] = []
-  /** By shard: how often resending has begun. A record that was in flight meanwhile is sent again. */
+  /** By shard: a counter that grows when resending begins. If it changes during an append, the record may have gone to the lost log. */
   readonly #resends: number[] = []
   /** The id under which this node's records are sent, if not its own. */
   #alias: number | null = null
-  /** By shard: the publisher whose open series the log's replicas know. Any other one announces them before its next record. */
+  /**
+   * By shard: the publisher that last announced its open series in the log. The spool may also have records of this node's earlier runs,
+   * which are other publishers. Whenever the publisher changes, its own open series are announced before its record.
+   */
   readonly #announced = new Map<ShardId, number>()
 
   /** When NATS last rejected a record because the log was full. */
   #fullMs = -Infinity
-  /** When a request to NATS last succeeded, and when one last failed. */
+  /** When NATS last responded, and when a request last failed. "The log is full" counts as a response. */
   #respondedMs: number
   #failedMs = -Infinity
-  /** Since when all appends to NATS have failed; Infinity while they succeed. */
+  /** Since when no append has got a response; Infinity while they get one. */
   #failingSinceMs = Infinity
   /** When the last NATS outage longer than `partitionedMs` ended. */
   #sureSinceMs: number
@@ -101,14 +111,14 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /**
-   * How long other nodes may have been writing unnoticed. Failed appends count too: for a few seconds, a NATS server without quorum still
-   * reports a possibly stale end of the log, but accepts no records.
+   * How long this node has been out of touch with the logs, so that its replicas may lack records of other nodes. Failed appends count
+   * too: for a few seconds, a NATS server without quorum still reports a possibly stale end of the log, but accepts no records.
    */
   get unsureMs(): number {
     return Math.max(this.quietMs, this.#clock.monotonicMs() - this.#failingSinceMs)
   }
 
-  /** How long NATS has been responding and accepting records without an outage longer than `partitionedMs`. */
+  /** How long NATS has been responding, also to appends, without an outage longer than `partitionedMs`. */
   get sureMs(): number {
     return this.unsureMs > partitionedMs ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
   }
@@ -126,7 +136,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return end
   }
 
-  /** Whether JetStream has not responded for several seconds. A NATS server without quorum still relays heartbeats. */
+  /** Whether JetStream has not responded for several seconds. Heartbeats cannot show this: a server without quorum still relays them. */
   get isUnanswered(): boolean {
     return this.#failedMs > this.#respondedMs && this.quietMs > unresponsiveMs
   }
@@ -167,7 +177,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       const outcome = await this.send(shard, record, first)
       // The log was replaced meanwhile, and the record may have gone to the lost one.
       if (resends !== this.#resends[shard]) continue
-      // Use the start of the first attempt, because a retry may return that attempt's offset.
+      // The log ended at this offset no earlier than the first attempt began. A retry may only have learned that attempt's offset.
       if (outcome.kind === 'ok') this.confirmed.confirm(shard, outcome.offset, startMs)
       if (outcome.kind === 'ok')
         this.#accepted(shard, { offset: outcome.offset, record: { ...first, bytes: record }, sentMs: this.#clock.monotonicMs() })
@@ -178,9 +188,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     // A record that NATS can never take would block all later ones in the spool.
     if (record.length > this.#log.recordBytesMax) return { kind: 'tooBig', bytesMax: this.#log.recordBytesMax }
     void this.#spoolUnacked(shard)
-    // The record that was sent may still arrive after newer samples from other writers, and its samples would be rejected as too old. The
-    // spooled one is allowed to be late, so it gets its own sequence number and is not dropped as a duplicate. Records with deletions keep
-    // their number, because they must not be applied twice.
+    // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards accept late samples from
+    // a spool, so the spooled copy gets its own sequence number and is not dropped as a duplicate. Applying a sample twice is harmless.
+    // Applying a deletion twice is not, so records with deletions keep their number.
     const spooled = await this.#keep(shard, record, isRepeatable(record) ? { publisher, sequence: id.sequence * 2 + 1 } : first)
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
@@ -227,7 +237,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const moving = { shard, records: unacked }
     this.#spooling.add(moving)
     const outcomes = await Promise.all(unacked.map(keep)).finally(() => this.#spooling.delete(moving))
-    // Queries see these as hinted records now, so they need to wait only for the last acked one.
+    // A query waits until its replica has applied this node's writes (`written`). Spooled records reach it as hinted records instead.
     if (this.#written[shard] === unacked.at(-1)!.offset) this.#written[shard] = this.#applied[shard] ?? 0
     // Records that do not fit in the spool stay in memory.
     const left = unacked.filter(({ offset }, i) => outcomes[i]!.kind !== 'ok' && offset > (this.#applied[shard] ?? 0))
@@ -237,8 +247,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     if (!this.#isWatching) this.#watchLater()
   }
 
-  /** Spools a shard's unacked records now, so that those that follow a split marker in its log reach the child even after a crash. */
-  secure(shard: ShardId): Promise<void> {
+  /**
+   * Spools the unacked records of a shard that is about to split. Records that land after the split marker reach only the parent, and this
+   * node must send them to the child too (split-writer.ts), even after a crash.
+   */
+  spoolBeforeSplit(shard: ShardId): Promise<void> {
     return this.#spoolUnacked(shard)
   }
 
@@ -291,7 +304,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     void this.#resend(shard, this.#recentOf(shard).lose()).then(() => this.#announcer?.replaced(shard, first))
   }
 
-  /** Announces the open series again, and resends the given applied records and all unapplied ones. Resolves when they are spooled. */
+  /** Spools the given recent records and all unacked ones. The spool then resends them, after announcements of the open series. */
   #resend(shard: ShardId, applied: readonly SentRecord[] = []): Promise<void> {
     this.#resends[shard] = (this.#resends[shard] ?? 0) + 1
     this.#announced.delete(shard)
@@ -317,7 +330,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#spool!.holds(shard) || this.#spoolSplit!.isPending(shard)
   }
 
-  /** This node's records that no replica has acked, in order, preceded by the announcements that they depend on. */
+  /** Spools this node's unacked records, and returns all that await an ack, in order, after the announcements that they depend on. */
   async unapplied(shard: ShardId): Promise<HintedRecord[]> {
     await this.#spoolUnacked(shard)
     const records: HintedRecord[] = []
@@ -338,7 +351,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#announced.delete(shard)
   }
 
-  /** The appender's sequence of the oldest record that is kept for resending; Infinity if there is none, 0 if the spool has some. */
+  /**
+   * The appender's sequence of the oldest record that may be resent, whose series the appender must remember; Infinity if there is none.
+   * 0 while the spool has records, because they may be of any age.
+   */
   resendsFrom(shard: ShardId): number {
     if (!this.#spool!.isTrimmed(shard) || this.#isSpooling(shard)) return 0
     const oldest = this.#recentOf(shard).oldest ?? this.#unacked[shard]?.[0]
@@ -356,8 +372,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#spool?.applied(shard, offset)
   }
 
-  /** The offset of this node's last record that was applied and can no longer be resent; 0 if none. */
-  appliedTo(shard: ShardId): Offset {
+  /** The offset of this node's last record that was acked so long ago that it is no longer kept for resending; 0 if none. */
+  discardedTo(shard: ShardId): Offset {
     return this.#recentOf(shard).discardedTo
   }
 
@@ -420,10 +436,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #announcementsFor(shard: ShardId, { publisher, sequence }: RecordId): HintedRecord[] {
     const own = publisher === this.#announcer?.publisher ? this.#announcer : null
     const open = own?.openSeries(shard) ?? this.#series?.earlier(shard, publisher)
-    // Which series of an earlier run were exempt from the limits is not known, so none of them is refused.
+    // Announcements carry the series limits. Those of an earlier run have none, because the series that it exempted are not known.
     const records =
       open?.recordsBefore(Math.floor(sequence / 2), this.#log.recordBytesMax / 2, this.#clock.nowMs(), own?.limitsOf(shard)) ?? []
-    // Fractional sequence numbers just below the record's own make a replica that already has the record drop these too.
+    // A shard drops a record unless its sequence is above the publisher's last one. So the announcements get fractions just below the
+    // record's sequence: they are applied if the record is new to the replica, and dropped with it otherwise.
     return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
   }
 
@@ -446,6 +463,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
 
+  /** Provides the files that keep records on this node's disk. Must be called before `append`. */
   keepIn(spool: Spool, received: ReceivedRecords, series: SpooledSeries | null = null, logger: Logger = silentLogger): void {
     const saveSeries = async (parent: ShardId, child: ShardId): Promise<void> => {
       await series?.inherit(parent, child)
@@ -491,15 +509,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return () => void (this.#listeners.get(shard) === listener && this.#listeners.delete(shard))
   }
 
+  /** Only notes that the local replica needs no earlier records. Other nodes may still need them. */
   trim(shard: ShardId, before: Offset): Promise<void> {
     this.#needed.set(shard, before)
-
     return Promise.resolve()
   }
 
   read(shard: ShardId, from: Offset): AsyncIterable<LogRecord> {
     return this.#log.read(shard, from)
   }
+
+  /** Passes each record from an offset on to the local replica, to remote write, and to the copy on disk (received-records.ts). */
   follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
     if (!this.#needed.has(shard)) this.#needed.set(shard, from)
     this.confirmed.receive(shard, from - 1)
@@ -518,7 +538,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.#log.first(shard)
   }
 
-  /** Spools all unapplied records for the next start. The shared log is left for its owner to close. */
+  /** Spools the unacked records for the next start, as far as they fit. The shared log is left for its owner to close. */
   async close(): Promise<void> {
     if (this.#spool === null) return
     await Promise.all(this.#unacked.map((_, shard) => this.#spoolUnacked(shard)))

@@ -30,7 +30,7 @@ export type LogChangesDependencies = Readonly<{
   /** Writes this node's replica to its disk; false if this fails. */
   save: (shard: ShardId) => Promise<boolean>
   /** The offset of this node's last acked record that it no longer keeps, and therefore cannot resend. */
-  appliedTo: (shard: ShardId) => number
+  discardedTo: (shard: ShardId) => number
   /** The offset of this node's last record that a replica has acked. */
   ackedTo: (shard: ShardId) => Offset
   /** Time of the newest sample in this node's replica. */
@@ -184,8 +184,8 @@ export class LogChanges {
    * @param base if the current log still exists, the offset that it continues from, which is then used instead; otherwise 0.
    */
   async #gone(shard: ShardId, row: TableRow, offset: Offset, others: Others, base: Offset): Promise<GoneRecords | undefined> {
-    const { clock, appliedTo, newestMs, isTorn } = this.#deps
-    const applied = base > 0 ? [base] : [appliedTo(shard), ...others.applied]
+    const { clock, discardedTo, newestMs, isTorn } = this.#deps
+    const applied = base > 0 ? [base] : [discardedTo(shard), ...others.applied]
     return goneBehind(row, {
       offset, applied, newestMs: await newestMs(shard), isTorn: base === 0 && isTorn(shard, offset), nowMs: clock.nowMs(),
     }) // prettier-ignore
@@ -220,7 +220,7 @@ export class LogChanges {
 
   /**
    * Polls the other nodes. `positions` has their in-sync replicas, and `offsets` the last offset of any kind of replica. `applied` has
-   * their `appliedTo`, and `acked` their `ackedTo` and this node's. `isUnresponsive` is set if an in-sync replica's position is unknown.
+   * their `discardedTo`, and `acked` their `ackedTo` and this node's. `isUnresponsive` is set if an in-sync replica's position is unknown.
    */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
     const { membership, request } = this.#deps

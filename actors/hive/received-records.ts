@@ -4,7 +4,7 @@
 //
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
-//   entry   length u32 │ shard u32 │ offset f64 │ publisher f64 │ sequence f64 │ bytes
+//   entry   length of the bytes u32 │ shard u32 │ offset f64 │ publisher f64 │ sequence f64 │ bytes
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -18,7 +18,7 @@ import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
-/** How long a record may wait in memory before it is written. Meanwhile its writer can resend it (recent-records.ts). */
+/** How long a record normally waits in memory. Meanwhile the node that appended it can resend it (recent-records.ts). */
 export const writeEveryMs = 100
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
@@ -55,7 +55,7 @@ export class ReceivedRecords {
   #hasFailed = false
   #writing: Promise<void> = Promise.resolve()
   #soon: Promise<void> | null = null
-  /** Whether the disk had no received records at this start. */
+  /** Whether the disk had no such files at this start, so that they cannot restore what the replicas received before a crash. */
   readonly isNew: boolean
 
   constructor(deps: ReceivedRecordsDependencies) {

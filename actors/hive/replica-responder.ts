@@ -142,7 +142,7 @@ export class ReplicaResponder implements OwnReplicas {
       ends: found.map(({ end }) => end),
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.positionOf(shard)),
-      applied: shards.map((shard) => hiveLog.appliedTo(shard)),
+      applied: shards.map((shard) => hiveLog.discardedTo(shard)),
       acked: shards.map((shard) => hiveLog.ackedTo(shard)),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),

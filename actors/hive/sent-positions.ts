@@ -1,6 +1,8 @@
 // Stores the remote-write progress of one shard in NATS, so that another node can resume it. The value also names the sending node. Changes
 // are stored by compare-and-set before the request is sent, and a node stops sending when it finds that another has overwritten the value.
 // So only one node makes new requests, and a request that was in flight when its node failed is repeated unchanged.
+//
+// Each endpoint has two sets of positions: all samples before `done` are handled, and those from there to `sending` are in flight.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -13,7 +15,7 @@ import type { PositionsFile, PositionStore } from '../remote-write/positions-fil
 import { retryMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
-/** How often positions are stored while nothing is sent. They then only advance past records that need no sending. */
+/** How often positions are stored while no request is made. They still advance then, for example past samples that relabelling drops. */
 const idleWriteMs = 30_000
 const triesMax = 3
 
@@ -55,7 +57,7 @@ function isSending({ done, sending }: EndpointPositions): boolean {
   return done.some((row, i) => isBefore(row, sending[i] ?? row))
 }
 
-/** Adapts positions to a replacement log that starts at `begin`. In-flight requests from the lost log cannot be repeated unchanged. */
+/** Forgets in-flight requests from a lost log, which cannot be built again. `begin` is the first offset of the log that replaced it. */
 export function sentInLog(sent: Taken, begin: Offset): Taken {
   const all = Array.from(sent.endpoints, ([key, { done, sending }]) => {
     const isLost = done.some((row) => row[0]! < begin)
@@ -73,9 +75,9 @@ export type SentPositionsDependencies = Readonly<{
   /** Stores the bases: the mappings from series refs to labels at given offsets. */
   file: PositionsFile
   clock: Clock
-  /** Whether requests may be sent to an endpoint yet (split-sending.ts). */
+  /** False while this shard is the child of a split, and its parent still has older samples for the endpoint (split-sending.ts). */
   allows: (key: string) => Promise<boolean>
-  /** Called when another node has taken over. */
+  /** Called when the stored value no longer names this process as the sender. */
   onLost: () => void
 }>
 
@@ -84,14 +86,14 @@ export class SentPositions implements PositionStore {
   #endpoints: Map<string, EndpointPositions>
   #owner: NodeId
   #version: number
-  /** Checksum of the stored value. */
+  /** Checksum of the stored value, to skip a write that would change nothing. */
   #check = 0
   #stored: Endpoints
   #storedMs = 0
   /** The latest write, and the write that is queued but has not started. */
   #last: Promise<boolean> = Promise.resolve(true)
   #next: Promise<boolean> | null = null
-  /** Another node sends the shard now. */
+  /** Whether this process has stopped being the shard's sender. */
   isLost = false
 
   private constructor(deps: SentPositionsDependencies, endpoints: Endpoints, version: number) {
@@ -121,7 +123,8 @@ export class SentPositions implements PositionStore {
   async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
     this.#endpoints = new Map(endpoints)
     const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
-    // Otherwise only the next request would store that the last one has ended, and the children of a split wait for that.
+    // The end of a request is stored at once. After a split, the child reads these positions and sends nothing until they show that the
+    // parent has sent its older samples.
     const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
     if (isNew || hasEnded || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
     return this.#stored

@@ -143,7 +143,7 @@ export class MemberStorage implements HivePart {
       begins: (...log) => this.#begins(...log),
       parentOf: (child) => this.#replicas?.parentOf(child) ?? 'waiting',
       joined: () => this.#replicas?.joined(),
-      appliedTo: (shard) => this.#log.appliedTo(shard),
+      discardedTo: (shard) => this.#log.discardedTo(shard),
       ackedTo: (shard) => this.#log.ackedTo(shard),
       newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (...replica) => this.#isTorn(...replica),
@@ -307,7 +307,7 @@ export class MemberStorage implements HivePart {
   }
 
   async beforeUnacked(shard: ShardId): Promise<void> {
-    if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.secure(shard)
+    if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.spoolBeforeSplit(shard)
   }
 
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {

@@ -27,7 +27,7 @@ it.each([
   let isDropped = false
   const save = async () => ((isDropped = replica.includes('dropped')), true)
   const parts = { membership, log, clock, logger, random: { next: () => 0 }, request: away, save }
-  const changes = new LogChanges({ ...parts, appliedTo: () => 0, ackedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
+  const changes = new LogChanges({ ...parts, discardedTo: () => 0, ackedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
   void changes.continueLog(0, { log: 1, offset: 50 }, () => isDropped)
   await clock.advance(300_000)
   changes.stop()

@@ -18,7 +18,7 @@ it.each([
     workers: { holds: () => false, isFollowing: () => true, positionOf: () => null },
     log: { isThere: async () => isThere },
     hiveLog: {
-      endOf: async () => end, written: () => written, newestSpooled: async () => [], appliedTo: () => 0, ackedTo: () => 0, unsureMs: 0,
+      endOf: async () => end, written: () => written, newestSpooled: async () => [], discardedTo: () => 0, ackedTo: () => 0, unsureMs: 0,
       confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity },
     }, // prettier-ignore
     clock: simulatedClock(),

@@ -88,8 +88,8 @@ it('is settled by an ack that overtakes the response of NATS', async () => {
 it('is settled by an ack that arrives while its record is written to disk', async () => {
   const { hiveLog, spool, write } = await writer()
   await write(100)
-  const secured = hiveLog.secure(0)
+  const spooled = hiveLog.spoolBeforeSplit(0)
   hiveLog.applied(0, 1)
-  await secured
+  await spooled
   expect(spool.isSettled(0)).toBe(true)
 })
