@@ -1,5 +1,8 @@
-// Remote write on a node of a hive. It runs one ShardSender per shard, which sends while this node leads the shard and otherwise stands by,
-// and polls them every second and on membership changes. A separate sender without samples sends the metadata of this node's targets.
+// Remote write on a node of a hive. It runs one ShardSender per shard, which sends while this node leads the shard and otherwise stands by.
+// The senders are polled every second and on membership changes, so that they notice when to take over or hand over.
+//
+// Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For these, each node runs one more RemoteWrite,
+// which has no log and sends only the metadata of the node's own targets.
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import { every } from '../../src/ports/clock.ts'
@@ -28,14 +31,14 @@ export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
   readonly #file: PositionsFile
-  /** Sends only metadata. */
+  /** Sends the metadata of this node's targets, and no samples. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
   /** Null while there are no endpoints. */
   #config: SenderConfig | null = null
-  /** The metadata of all nodes, which the shards request together. */
+  /** Fetches the metadata of all nodes. The shards' senders share one request, instead of each asking every node. */
   readonly #allMetadata: () => Promise<readonly SentMetadata[]>
-  /** False until the first configuration is applied: that may have endpoints, so `begins` must store bases meanwhile. */
+  /** Whether the configuration is known to have no endpoints. False before the first `apply`, so that `begins` already stores bases. */
   #hasNoEndpoints = false
   #stopPolling: readonly (() => void)[] = []
 
@@ -49,10 +52,11 @@ export class HiveRemoteWrite {
     this.#own = new RemoteWrite({ ...deps.remoteWrite, metrics: this.#metrics, log: noLog, positions: noPositions, announced })
   }
 
+  /** Applies the `remote_write` configuration. Without endpoints, it stops the senders and stops retaining the logs for them. */
   async apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
     const { hiveLog, membership } = this.#deps
     const { table } = membership
-    // This comes first, so that unusable credentials reject the configuration before anything has changed.
+    // The metadata sender goes first, so that unusable credentials reject the configuration before any shard's sender has changed.
     await this.#own.apply(options, externalLabels)
     const config = { options: options.map((one) => shareOf(one, table.rows.length)), externalLabels }
     if (this.#config !== null) this.#config = config
@@ -65,7 +69,10 @@ export class HiveRemoteWrite {
     } else if (this.#senders.length === 0) await this.#begin(config)
   }
 
-  /** Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint gets the samples appended after that. */
+  /**
+   * Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint begins at the end that each log has at that
+   * poll, so without the wait it could miss samples that are appended right after `apply`.
+   */
   async #begin(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, remoteWrite } = this.#deps
     hiveLog.sendAlong(true)
@@ -93,7 +100,7 @@ export class HiveRemoteWrite {
     return offset === undefined ? null : this.#file.readBase(shard, offset)
   }
 
-  /** Serves another node the remote-write progress of a shard; null if it is unknown here. */
+  /** Serves another node a shard's progress (the positions of all its endpoints), in case NATS has lost it; null if it is unknown here. */
   sentOf(shard: ShardId): Uint8Array | null {
     const known = this.#senders[shard]?.known ?? null
     return known === null ? null : encodeSent(known)

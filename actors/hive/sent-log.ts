@@ -1,5 +1,8 @@
 // The log of one shard as remote write reads it. The newest records that the local replica receives are cached in memory, so only a sender
-// with a backlog reads from NATS. Records of a lost log are rebuilt from stored samples (stored-records.ts).
+// with a backlog reads from NATS.
+//
+// If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from the cache if it has
+// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts).
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { LogReadFailure, LogRecord, SharedLog } from '../../cluster/ports.ts'
 import { isLaterLog } from '../../protocols/bus/cluster-table.ts'
@@ -12,7 +15,7 @@ import { storedRecords, type StoredRecordsDependencies } from './stored-records.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 const recentBytesMax = 1 << 20
-/** In `bytes`, a smaller record counts as this size, because many small records take as long to read as a few large ones. */
+/** The least that a record adds to `SentLog.bytes`, because many small records take as long to read as a few large ones. */
 const recordBytesMin = 1 << 10
 /** The number of records at the start of a new log that are assumed to have samples that were already sent (see `repeatedUntil`). */
 const repeatedRecords = 200
@@ -23,6 +26,7 @@ export type SentLogDependencies = Readonly<{
   hiveLog: HiveLog
   /** Reads the samples of a lost log from the storage. */
   stored: StoredRecordsDependencies
+  /** The offset at which endpoints without a stored position begin. By default, they get only new records. */
   beginNew?: number | undefined
   /** Whether a split has created the shard. */
   isChild?: boolean
@@ -43,11 +47,12 @@ export class SentLog implements RetainedLog {
   readonly beginNew: number | undefined
   readonly pollMs = pollEveryMs
   readonly #deps: SentLogDependencies
+  /** The cache: the newest records that the local replica has received, with consecutive offsets. */
   #recent: LogRecord[] = []
-  /** The cached last records of the previous log, which NATS has lost. */
+  /** What the cache held when a new log replaced the lost one. It is dropped once remote write is past these records. */
   #before: readonly LogRecord[] = []
   #recentBytes = 0
-  /** How often records have been rebuilt from storage. It gives each call of `storedRecords` a new publisher id. */
+  /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
   #made = 0
   /** Count and size of all records received here. */
   #seen = { records: 0, bytes: 0 }
@@ -81,8 +86,9 @@ export class SentLog implements RetainedLog {
   }
 
   /**
-   * Up to this offset, a receiver may get duplicate samples. Rebuilt records hold whatever the storage has in their time range, which
-   * includes samples that were sent from the lost log, and samples of the first records of the new log.
+   * Up to this offset, a receiver may get samples twice; 0 if the shard still has the log that began at offset 1. Rebuilt records hold all
+   * stored samples of their time range, including those already sent from the lost log, and those that the first records of the new log
+   * will repeat.
    */
   get repeatedUntil(): number {
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
@@ -100,11 +106,15 @@ export class SentLog implements RetainedLog {
   /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
     const { records, bytes } = this.#seen
-    // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. That gap must not count as records.
+    // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between are not records.
     const first = Math.max(this.first(), this.#deps.hiveLog.beginOf(this.#deps.shard))
     return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }
 
+  /**
+   * Yields the records from offset `from` on, first those of a lost log and then those of the current one.
+   * @param lacksRefs the reader may not know the refs of the lost log, so even its cached records must be rebuilt.
+   */
   async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {
     let next = from
     const before = lacksRefs ? [] : this.#before
@@ -129,7 +139,7 @@ export class SentLog implements RetainedLog {
           if (next >= (this.#recent[0]?.offset ?? Infinity)) break
         }
       } catch (thrown) {
-        // The records of a lost log must not be skipped: they are rebuilt as soon as this node knows the replacement log.
+        // Stop here instead of skipping the lost records. A later `read` rebuilds them, once this node knows the replacement log.
         if (isLogLost(thrown, next)) return
         throw thrown
       }

@@ -1,6 +1,7 @@
-// Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress in NATS (sent-positions.ts).
-// The other replicas stand by: they retain the log and keep bases, so that they can resume wherever the sender stops. A base is a snapshot
-// of the mapping from series refs to labels at one offset; the records after it cannot be decoded without it.
+// Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress, the positions of all
+// endpoints, in NATS (sent-positions.ts). The other nodes with a replica stand by: they retain the log and keep bases, so that they can
+// resume wherever the sender stops. A base is a snapshot of the mapping from series refs to labels at one offset; the records after it
+// cannot be decoded without it.
 //
 //   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
 import { Serial } from '../../src/base/serial.ts'
@@ -33,9 +34,11 @@ export type ShardSenderDependencies = Readonly<{
   workers: StorageWorkers
   log: SharedLog
   hiveLog: HiveLog
+  /** This shard's progress in NATS. */
   value: VersionedValue
-  /** The progress of any shard. */
+  /** The progress of any shard in NATS. The child of a split must read that of its ancestors (split-sending.ts). */
   sent: (shard: ShardId) => VersionedValue
+  /** Stores the bases on this node's disk, and a copy of the progress at shutdown. */
   file: PositionsFile
   request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
   remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
@@ -46,22 +49,26 @@ export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; ex
 const newBaseBytes = 16 << 20
 /** A new base is written when the newest is this old. That limits how much of the log a node must read again when it takes over. */
 const newBaseAgeMs = 600_000
-/** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every other one. */
+/** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
 const basesMax = 12
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 type State =
   /** Ready to take over. `keptMs`: when the bases were last updated; `log`: the log that the replica followed then. */
   | Readonly<{ kind: 'standingBy'; keptMs: number; log?: Offset | undefined }>
-  /** This node is the leader of the shard, but another node may still be sending. */
+  /**
+   * This node leads the shard, but another live node is still recorded as the sender, or has not responded to `#recall`. After a timeout,
+   * this node takes over anyway.
+   */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
   /** This node has no replica of the shard. */
   | Readonly<{ kind: 'away'; sinceMs: number }>
 
+/** The facts from which `nextStep` decides. */
 export type SenderView = Readonly<{
   isSending: boolean
-  /** Another node, or a newer process of this one, has taken over. */
+  /** This process was sending, but another has taken over, or this one is fenced. */
   isLost: boolean
   /** This node has an open replica of the shard. */
   isHeld: boolean
@@ -163,7 +170,7 @@ export class ShardSender {
     const isLost = isSending && (state.positions.isLost || membership.fence !== null)
     switch (nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })) {
       case 'stay':
-        // A node that waits to take over starts its wait again after the partition, because another node may keep sending meanwhile.
+        // This node is partitioned and cannot see whether the previous sender is still active, so that time must not count as waiting.
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
         return
       case 'handOver':
@@ -182,7 +189,7 @@ export class ShardSender {
     }
   }
 
-  /** Whether the replica has just split off, and is still in the log of its parent. */
+  /** Whether the shard is the child of a split, and the local replica has not yet switched from the parent's log to the child's own. */
   #isJoining(): boolean {
     const { shard, membership, workers } = this.#deps
     const split = membership.table.rows[shard]!.logs?.at(-1)
@@ -200,6 +207,7 @@ export class ShardSender {
     this.#state = { kind: 'away', sinceMs: nowMs }
   }
 
+  /** Tries to become the sender, from the latest known progress. If it must wait or another node wins, the next poll tries again. */
   async #takeOver(): Promise<void> {
     const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
@@ -221,7 +229,7 @@ export class ShardSender {
     }
     const beginNew = sent === null && begin > 1 ? this.#beginInLostLog(begin) : undefined
     await log.refresh(shard)
-    // NATS has lost the log, and no new one has started yet.
+    // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
     const allows = (key: string): Promise<boolean> => this.#splits.allows(key)
@@ -259,20 +267,24 @@ export class ShardSender {
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
   }
 
-  /** The samples in a range that were in this shard's log, wherever they are stored now. Throws UNAVAILABLE. */
+  /**
+   * Reads the samples in a time range that were in this shard's log, to rebuild lost records: from the local replica, and from the shards
+   * that have split off since. Throws UNAVAILABLE.
+   */
   async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
     const { shard, membership, workers } = this.#deps
     const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
     const own = await workers.requestAbout([shard], operations.samples, range)
-    // A replica drops the series of its child before the table lists the child. In between, their samples would be missed.
+    // In a split, the replica drops the child's series before the table lists the child. In between, neither read would find them.
     if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
       throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
     return [...own.flat(), ...(await this.#splits.movedSamples(range))]
   }
 
   /**
-   * The offset at which to start if no node knows the progress: the start of the shard's first log if a recent split created it and that
-   * log is lost, or else the record after the oldest base. Undefined if there is no base at `begin`; then only new records are sent.
+   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, is not the original one. If a recent
+   * split created the shard and its first log is lost, this is the start of that log. Otherwise it is the record after the oldest base,
+   * provided that this node has a base for the start of the current log. Without that base it is undefined: only new records are sent.
    */
   #beginInLostLog(begin: Offset): Offset | undefined {
     const { shard, membership, file, remoteWrite } = this.#deps
@@ -290,7 +302,7 @@ export class ShardSender {
     return first === logOf(row) && (await log.refresh(shard)).first <= first ? this.#splits.initial(first) : null
   }
 
-  /** Requests the progress from all live nodes and returns the most advanced. `isSure`: all of them responded. */
+  /** Collects the progress that this node and all other live nodes remember, and returns the most advanced. `isSure`: all responded. */
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
@@ -306,6 +318,7 @@ export class ShardSender {
     }
   }
 
+  /** Stops sending. If this node is still the sender and reaches NATS, it flushes first, and then frees the shard for the next sender. */
   async #handOver(): Promise<void> {
     if (this.#state.kind !== 'sending') return
     const { positions, remoteWrite: sender, log } = this.#state
@@ -363,6 +376,7 @@ export class ShardSender {
     if (needed === Infinity || (oldest !== undefined && oldest < needed)) return
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
+    // `owner` is the node that sends or last sent the shard; 0 if none.
     for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
       // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
@@ -378,7 +392,10 @@ export class ShardSender {
   }
 }
 
-/** The first offset of the current log that remote write needs. Samples of lost logs are read from storage instead. */
+/**
+ * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no progress. Earlier offsets
+ * belong to lost logs, whose samples are read from storage instead.
+ */
 function neededBy(sent: Sent | null, begin: Offset): number {
   return sent === null ? Infinity : Math.max(begin, neededOf(sent))
 }

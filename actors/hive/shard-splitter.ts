@@ -1,6 +1,7 @@
-// Begins the splits that the table asks for, one shard at a time. The leader of the shard that splits next appends a marker to its log: an
-// empty record with twice the modulus. Each replica splits when it reaches that record (replica-split.ts), and one of them then adds the
-// child to the table (log-changes.ts). Further markers have no effect, so any node may append one again.
+// Begins splits, one at a time, while the table asks for more shards than the hive has. The leader of the shard that splits next appends a
+// marker to the shard's log: an empty record with twice the shard's modulus. Each replica splits when it reaches that record
+// (replica-split.ts), and one of their nodes then adds the child to the table (log-changes.ts). A marker has no effect on a replica that
+// already has its modulus, so any node may safely repeat one.
 import { nextToSplit, wantedShards } from '../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
@@ -30,9 +31,9 @@ const markerPublisher = (2 ** 20 + 1) * publisherEpochs
 
 export class ShardSplitter {
   readonly #deps: ShardSplitterDependencies
-  /** The current and the wanted number of shards, with the revision of the table in which this node first saw them. */
+  /** The current and the wanted number of shards, and the table revision in which this node first saw that pair (see `#isAnnounced`). */
   #seen = { shards: 0, wanted: 0, revision: 0 }
-  /** Why NATS has refused the last attempt of this node; '' if it has not. */
+  /** Why NATS refused this node's last attempt to create a stream or append a marker; '' if it did not. */
   #failure = ''
   #timer: Timer | null = null
   #stopped = false
@@ -46,7 +47,7 @@ export class ShardSplitter {
     if (!this.#stopped) this.#timer = this.#deps.clock.after(pollEveryMs, () => void this.#poll().finally(() => this.#later()))
   }
 
-  /** Describes the progress of the splits; empty if the hive has all its shards. */
+  /** A status message for users on the progress of the splits; [] if the hive has all its shards. */
   progress(): string[] {
     const { table } = this.#deps.membership
     const shard = nextToSplit(table)
@@ -67,8 +68,9 @@ export class ShardSplitter {
   }
 
   /**
-   * Whether all members have a table that asks for the next split. From then on, a writer spools a record of that shard before it stops
-   * waiting for the ack, so that the record reaches the child even if the writer crashes (`secure` in hive-log.ts).
+   * Whether all members have seen the table that asks for the next split. The marker must wait for this: only a writer that knows of the
+   * split spools the shard's records before it stops waiting for their acks, so that they reach the child even if the writer crashes
+   * (`spoolBeforeSplit` in hive-log.ts).
    */
   #isAnnounced(): boolean {
     const { membership } = this.#deps
@@ -84,7 +86,8 @@ export class ShardSplitter {
     if (table.split === undefined || isPartitioned) return
     const total = table.rows.length
     try {
-      // After NATS has lost a marker, a shard may continue from a replica that has not split. A new marker makes it match the table.
+      // If NATS loses a log with a marker, the shard may continue from a replica that never received the marker, although the table already
+      // lists the child. Repeat the marker, so that this replica splits too.
       for (const shard of table.rows.keys()) {
         const isAtEnd = replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
         if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total)) await this.#mark(shard, modulusOf(shard, total))

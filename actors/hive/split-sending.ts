@@ -1,7 +1,9 @@
-// Orders remote write across a split. The older samples of a new shard's series are in its parent's log,
-// and the parent's sender sends them.
-// Receivers reject samples that are out of order, so the child sends nothing to an endpoint until its ancestors have passed the split.
-// If NATS loses the parent's log before that, the parent's sender reads these samples from the child's replicas.
+// Keeps remote write in order across a split. A series that moves to the child has its older samples in the parent's log and its newer ones
+// in the child's, and each log has its own sender. Receivers reject samples that are out of order, so the child sends nothing to an
+// endpoint until its parent, and any earlier ancestor, has sent that endpoint everything from before its split.
+//
+// If NATS loses the parent's log before it is sent, the parent's sender rebuilds it from stored samples (stored-records.ts). The parent's
+// replicas no longer have the series that moved, so their samples are read from the child (`movedSamples`).
 import { splitLogOf } from '../../cluster/placement/plan-splits.ts'
 import type { VersionedValue } from '../../cluster/ports.ts'
 import { logOf } from '../../protocols/bus/cluster-table.ts'
@@ -19,12 +21,14 @@ export type SplitSendingDependencies = Readonly<{
   shard: ShardId
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
   request: Peers['request']
+  /** A shard's progress as NATS stores it: the positions of all its endpoints (sent-positions.ts). */
   sent: (shard: ShardId) => VersionedValue
 }>
 
-/** The parent reads a child's samples up to this long after the split, because clocks differ. Both shards may then send some of them. */
+/** `movedSamples` reads up to this long after the time of the split, because clocks differ. Both shards may then send some samples. */
 const overlapMs = 5_000
 
+/** The offset of the first record that an endpoint still needs. */
 const neededBy = ({ done }: EndpointPositions): number => smallest(done.map((row) => row[0]!))
 
 export class SplitSending {
@@ -49,7 +53,7 @@ export class SplitSending {
     }
   }
 
-  /** Whether the shard may send to an endpoint. Throws UNAVAILABLE if NATS does not respond. */
+  /** Whether the shard may send to the endpoint with this key yet. Throws UNAVAILABLE if NATS does not respond. */
   async allows(key: string): Promise<boolean> {
     const { membership, sent } = this.#deps
     for (let { shard } = this.#deps; !this.#passed.has(key); shard = parentOf(shard)) {
@@ -57,8 +61,8 @@ export class SplitSending {
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
       const positions = parent?.endpoints.get(key)
-      // Positions before the parent's current log may encode times (stored-records.ts), which cannot be compared with the split's offset.
-      // So the parent must also have reached its current log.
+      // `split.base` is the parent's offset at the split. Being past it is not enough if the parent's log was lost: rebuilt records have
+      // higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
       if (parent === null || (positions !== undefined && neededBy(positions) < passed)) return false
     }
@@ -66,7 +70,10 @@ export class SplitSending {
     return true
   }
 
-  /** The samples in a range that were in this shard's log, and that splits have given to other shards since. Throws UNAVAILABLE. */
+  /**
+   * Fetches the samples in a time range that were in this shard's log, but now belong to shards that have split off from it. Throws
+   * UNAVAILABLE.
+   */
   async movedSamples(range: SamplesRequest): Promise<SeriesColumns[]> {
     const { shard, membership, request } = this.#deps
     const { rows } = membership.table

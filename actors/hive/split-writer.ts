@@ -1,10 +1,10 @@
-// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log. A later record in that log
-// reaches only the parent, which ignores the child's series in it. So when the table lists a child, the writer sends all unacked records of
-// the parent to the child too.
+// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log (shard-splitter.ts), but the
+// writer learns of it only later, from the table. Until then it still appends the child's series to the parent's log, where the parent's
+// replicas ignore them. So when the table lists a child, the writer sends all unacked records of the parent to the child too.
 //
-// An ack names the modulus of its replica. While that is larger than the writer's, the ack does not cover all series of the record, and is
-// held back. So are acks while the parent's spool is copied to a child. A writer thus never discards a record that the child lacks, however
-// late it learns of the split.
+// An ack lets the writer discard a record, so it is held back while the child may still need that record:
+//   - if the ack shows a split that the writer has not followed yet. Each ack carries the modulus of the replica that sent it.
+//   - while the parent's spooled records are being copied to a child (spool-split.ts).
 import { firstShardsOf, logOf } from '../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../src/model/ids.ts'
 import { modulusOf, parentOf } from '../../protocols/bus/shard-numbers.ts'
@@ -23,16 +23,17 @@ export class SplitWriter {
   readonly #deps: SplitWriterDependencies
   /** By shard: the number of its children that have yet to get its spooled records. */
   readonly #copying: number[] = []
+  /** The acks that are held back, in order of arrival. */
   #held: Parameters<OnApplied>[] = []
 
   constructor(deps: SplitWriterDependencies) {
     this.#deps = deps
-    // Earlier processes may have spooled records before any of the splits.
+    // The spool may have records that an earlier run of this node made before any of the splits, so repeat the copy for every child.
     for (let child = firstShardsOf(deps.membership.table); child < deps.appender.shards; child++) this.#passOn(child, 0)
     this.followTable()
   }
 
-  /** Must be called whenever the table changes. */
+  /** Splits the appender's shards until they match the table. Must be called whenever the table changes. */
   followTable(): void {
     const { membership, appender, hiveLog } = this.#deps
     while (appender.shards < membership.table.rows.length) {
@@ -43,6 +44,7 @@ export class SplitWriter {
     this.#release()
   }
 
+  /** Copies the parent's records to a child. The appender itself sends the child those from `beforeSequence` on. */
   #passOn(child: ShardId, beforeSequence: number): void {
     const parent = parentOf(child)
     const copied = this.#deps.hiveLog.split(parent, child, beforeSequence)
@@ -54,6 +56,7 @@ export class SplitWriter {
     })
   }
 
+  /** Passes an ack on to the log and the appender, or holds it back. */
   readonly onAck: OnApplied = (...ack) => {
     const { appender, hiveLog } = this.#deps
     const [shard, offset, refusals, isPartial, modulus] = ack

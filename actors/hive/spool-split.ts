@@ -1,6 +1,8 @@
-// Copies a writer's spooled records to the children of their shards. A record that was made before a split has series of both parent and
-// child, and the parent ignores the child's. The child gets no newer record until all are copied, because its replicas would then drop the
-// older ones as duplicates. After a restart, the records are copied again, and replicas drop those that they already have.
+// When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has series of both
+// shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
+//
+// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later one
+// from the same publisher. For the same reason, it is harmless that a restart copies the records again.
 import { modulusOfRecord } from '../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -14,7 +16,7 @@ import type { Spool } from './spool.ts'
 
 export type SpoolSplitDependencies = Readonly<{
   spool: Pick<Spool, 'unapplied' | 'keepCopy' | 'show'>
-  /** Stores the labels that the child's records depend on. */
+  /** Stores for the child the announcements that the copied records depend on (spooled-series.ts). */
   saveSeries: (parent: ShardId, child: ShardId) => Promise<void>
   clock: Clock
   logger: Logger
@@ -31,11 +33,12 @@ export class SpoolSplit {
     this.#deps = deps
   }
 
+  /** Whether the copy to this child is queued or running. */
   isPending(child: ShardId): boolean {
     return this.#pending.has(child)
   }
 
-  /** Waits until a shard has all records of its parent. Resolves with false if that must wait for disk space. */
+  /** Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for disk space. */
   async whenCopied(child: ShardId): Promise<boolean> {
     while (this.#pending.has(child) && !this.#isDiskFull) await Promise.race([this.#pending.get(child), this.#deps.clock.sleep(retryMs)])
     return !this.#pending.has(child)

@@ -1,8 +1,9 @@
-// Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. A lost response or a restart may send
-// a record twice; shards drop duplicates. NATS may lose records that it has accepted, so a record stays until replicas have applied it and
-// had time to write it to their disks. Only `close` removes applied records without that wait.
+// Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. After a lost response or a restart, a
+// record may be sent twice; shards drop duplicates. NATS may lose records that it has accepted, so a record stays until replicas have
+// applied it and had time to write it to their disks. Only `close` removes applied records without that wait.
 //
-// The spool numbers its records by offsets of its own, which differ from those of the shared log in NATS. From oldest to newest, they are:
+// For each shard, the spool numbers its records by offsets of its own, which differ from those of the shared log (the shard's log in NATS).
+// Three spool offsets in ShardPosition divide the records, from oldest to newest:
 //
 //   removed (up to `trimmed`) │ acked (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
 import { messageOf } from '../../src/base/errors.ts'
@@ -21,6 +22,7 @@ export type SpoolDependencies = Readonly<{
   bytes: () => number
   bytesMax: number
   shards: number
+  /** Makes one attempt to append a record to the shared log. */
   send: Log['append']
   /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
   show: (shard: ShardId) => Promise<void>
@@ -28,7 +30,7 @@ export type SpoolDependencies = Readonly<{
   logger: Logger
 }>
 
-/** How late spooled samples may reach their shard. Later ones may be rejected as too old. */
+/** The out-of-order window of spooled records. Samples that reach their shard later than this may be rejected as too old. */
 const lateWindowMs = 7 * 86_400_000
 
 /** One shard's position in the spool. */
@@ -38,7 +40,7 @@ type ShardPosition = {
   applied: Offset
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
-  /** Number of records that are being written to the spool, to be sent later. */
+  /** Number of records that `keep` is still writing to disk and that NATS has not accepted. They already count for `holds`. */
   coming: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
   taken: { spoolOffset: number; offset: Offset }[]
@@ -60,7 +62,10 @@ async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
   return null
 }
 
-/** The limit of NATS has been lowered since the record was acknowledged. It must wait, because dropping it would lose its samples. */
+/**
+ * Explains why a record cannot be sent after NATS' size limit was lowered. Its samples were already reported as stored, so the record waits
+ * for a higher limit instead of being dropped.
+ */
 export const whyTooBig = ({ length }: Uint8Array, bytesMax: number): string =>
   `a record has ${length} bytes, but NATS now takes only ${bytesMax}: raise its max_payload`
 
@@ -79,7 +84,7 @@ export class Spool {
     for (let shard = 0; shard < deps.shards; shard++) this.#of(shard)
   }
 
-  /** Shards are added when they are first used, because splits create new ones. */
+  /** A shard's position, created on first use because splits add shards. Creating it starts sending what an earlier run left on disk. */
   #of(shard: ShardId): ShardPosition {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
@@ -110,6 +115,7 @@ export class Spool {
     return this.#of(shard).trimmed === this.#deps.log.end(shard)
   }
 
+  /** Whether NATS has accepted all records of all shards. They may still be on disk. */
   get isEmpty(): boolean {
     return !this.#positions.some((_, shard) => this.#waits(shard))
   }
@@ -119,7 +125,10 @@ export class Spool {
     return this.#positions.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
   }
 
-  /** Spools a record. @param taken its offset in the shared log if NATS has already accepted it, so that it is only a backup. */
+  /**
+   * Writes a record to the spool, from where it is sent in the background. Returns `full` if the spool exceeds its size limit.
+   * @param taken the record's offset in the shared log, if NATS has already accepted it and the spooled copy is only a backup.
+   */
   async keep(
     shard: ShardId,
     record: Uint8Array,
@@ -128,7 +137,7 @@ export class Spool {
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
-    // Other nodes may keep writing, so these samples must be accepted even if they arrive late.
+    // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of order.
     markSpooled(record, lateWindowMs)
     const position = this.#of(shard)
     const { turn } = position
@@ -147,7 +156,10 @@ export class Spool {
     return outcome
   }
 
-  /** Spools a parent's record for its child. The size limit does not apply, because the parent's spool cannot shrink until this is done. */
+  /**
+   * Spools a copy of a parent shard's record for its child (spool-split.ts). The size limit does not apply: the parent's records are not
+   * removed until the copy is complete, so waiting for room could take forever.
+   */
   async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
     const position = this.#of(shard)
     const record = bytes.slice()
@@ -169,12 +181,12 @@ export class Spool {
     return this.isSettled(shard) ? null : this.#of(shard).newest
   }
 
-  /** The records after an offset of the spool that no replica has applied. */
+  /** The spooled records that no replica has applied, limited to those after the spool offset `after`. */
   unapplied(shard: ShardId, after: number): AsyncIterable<LogRecord> {
     return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
   }
 
-  /** Notes that NATS has the record at `spoolOffset`, at `offset` of the shared log. */
+  /** Notes that NATS has accepted the record at `spoolOffset`, and has given it `offset` in the shared log. */
   #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
     const position = this.#of(shard)
     position.sent = spoolOffset
@@ -204,7 +216,10 @@ export class Spool {
       .catch((thrown: unknown) => logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records'))
   }
 
-  /** Forgets recent acks, because the replicas may have crashed before they saved these records. Called before `again` if a log is lost. */
+  /**
+   * Treats the acked records that are still in the spool as unapplied, so that a following `again` resends them too. Called when a log is
+   * lost, because the replicas may have crashed before they wrote these records to disk.
+   */
   unapply(shard: ShardId): void {
     const position = this.#of(shard)
     position.applied = position.trimmed

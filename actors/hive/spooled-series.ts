@@ -1,9 +1,10 @@
-// Stores the labels that spooled records depend on. A record names its series by refs, which earlier records have announced. If NATS loses
-// those and the writer restarts, the replica that continues the log may not know the refs, and nobody else could announce them again.
+// Stores on disk the announcements that spooled records depend on. A record names its series by refs, whose labels earlier records have
+// announced. If NATS loses those earlier records, a replica may not know the refs. A running writer announces them again from memory
+// (OpenSeries), but the spool outlives a restart, and then only this file has the labels.
 //
-// So when a process first spools a record for a shard, it writes all its announcements for that shard to disk, and later only the new ones.
-//
-//   ‹data›/promhive/announced/   a log like the spool, whose records are the entries of OpenSeries
+// When a process first spools a record for a shard, it stores all its announcements for that shard, and with later records only the new
+// ones. They are stored as entries of OpenSeries, each with the series that one record announced and released, in a log of their own:
+// ‹data›/promhive/announced/
 import { decodePeerMessage, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
 import type { Log } from '../../cluster/ports.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -13,7 +14,7 @@ import { OpenSeries, type OpenSeriesEntry } from '../storage-shard/main/open-ser
 
 export class SpooledSeries {
   readonly #log: Log
-  /** By shard and publisher: the series of earlier processes. */
+  /** By shard and publisher: the series that earlier runs of this node have announced. */
   readonly #earlier: Map<number, OpenSeries>[] = []
   /** By shard: the entries that are stored or being stored, each with the promise of its write. */
   readonly #saved: WeakMap<OpenSeriesEntry, Promise<unknown>>[] = []
@@ -22,7 +23,7 @@ export class SpooledSeries {
     this.#log = log
   }
 
-  /** Reads the series of earlier processes, for shards whose spool has records. */
+  /** Reads the series that earlier runs of this node have stored. `shards` are those whose spool has records. */
   async load(shards: readonly ShardId[], logger: Logger): Promise<void> {
     for (const shard of shards) {
       const entries: (OpenSeriesEntry & Readonly<{ publisher: number }>)[] = []
@@ -34,7 +35,7 @@ export class SpooledSeries {
         continue
       }
       const byPublisher = (this.#earlier[shard] = new Map<number, OpenSeries>())
-      // An entry that was written again after a failure is out of order.
+      // Sort by sequence, because an entry whose first write failed is stored after newer ones.
       for (const entry of entries.sort((a, b) => a.sequence - b.sequence)) {
         if (!byPublisher.has(entry.publisher)) byPublisher.set(entry.publisher, new OpenSeries())
         byPublisher.get(entry.publisher)!.note(entry)
@@ -42,11 +43,12 @@ export class SpooledSeries {
     }
   }
 
+  /** The series that an earlier run of this node, `publisher`, has announced to a shard; undefined if none were loaded. */
   earlier(shard: ShardId, publisher: number): OpenSeries | undefined {
     return this.#earlier[shard]?.get(publisher)
   }
 
-  /** Copies the series of earlier processes from a parent to its child. Resolves when they are on disk, or the writes have failed. */
+  /** Copies the series of earlier runs from a parent shard to its child. Resolves when they are on disk, or the writes have failed. */
   async inherit(parent: ShardId, child: ShardId): Promise<void> {
     for (const [publisher, series] of this.#earlier[parent] ?? []) {
       ;(this.#earlier[child] ??= new Map()).set(publisher, series)
@@ -55,12 +57,14 @@ export class SpooledSeries {
   }
 
   /**
-   * Resolves when all entries are on disk, or their writes have failed. The next call retries these, unless they were too big for the log.
+   * Stores the entries that are not stored yet, and resolves when all writes have succeeded or failed. The next call retries a failed
+   * write, unless the entry was too big for the log.
    * @param isSpoolEmpty whether the shard's spool is empty, so that no record needs the entries that are stored so far.
    */
   async save(shard: ShardId, publisher: number, { entries }: OpenSeries, isSpoolEmpty: boolean): Promise<void> {
     const log = this.#log
-    // After a restart or `OpenSeries.tidy`, the first entry is not stored yet. The given entries then replace all stored ones.
+    // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The stored ones are
+    // then obsolete, and are removed if no spooled record needs them.
     if (isSpoolEmpty && entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true) {
       this.#saved[shard] = new WeakMap()
       this.#earlier[shard]?.clear()

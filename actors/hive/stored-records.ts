@@ -1,6 +1,9 @@
-// Rebuilds records from the samples in the local replica, so that remote write can send what was in a lost log. Each record holds one
-// second of samples, and its offset encodes that second, so any node can resume from it. These offsets lie just below the range of the
-// replacement log.
+// When NATS loses a shard's log, remote write may not have sent all of it. The replicas still have the samples, so this file rebuilds
+// records from them, one for each second that has samples.
+//
+// Remote write stores its position as an offset, so a rebuilt record needs one that means the same on every node. Each successive log of a
+// shard has its own range of `offsetsPerLog` offsets, whose end real records never reach. A rebuilt record gets an offset there, just below
+// the range of the replacement log, that encodes its second.
 import { offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
@@ -13,23 +16,24 @@ import type { Offset } from '../../src/model/ids.ts'
 
 /** The number of offsets at the end of each log's range that are reserved to encode seconds. Real records never reach them. */
 const seconds = 2 ** 30
-/** The start of 2020 in Unix seconds. Older samples count as this second. */
+/** The second that the first reserved offset encodes: the start of 2020, in Unix time. Older samples count as this second. */
 const firstSecond = 1_577_836_800
 /** Samples are read from the storage in time ranges of this length. */
 const spanMs = 60_000
-/** The publisher of rebuilt records. It is based on a node number that no real node has. */
+/** The publisher id of rebuilt records, before an epoch is added. It has a node number that no real node has. */
 const writer = 2 ** 20 * publisherEpochs
 
 export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples that the replica received after the record at this offset. */
   since: (offset: Offset) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
-  /** The mapping from series refs to labels when the log before `begin` was lost. Spooled records still use these refs. */
+  /** The announcements from before the log that starts at `begin`. Records in that log, such as spooled ones, may still use their refs. */
   base: (begin: Offset) => Base | null
   /** Samples that are more than this much older than the newest one are not sent. The backlog in a log has the same limit. */
   ageMsMax: number
 }>
 
+/** The first of the reserved offsets just below the range of the log that starts at `begin`. */
 const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
@@ -52,7 +56,8 @@ export async function* storedRecords(
 ): AsyncGenerator<SendableRecord, void, undefined> {
   const offsets = secondsBefore(begin)
   const { fromMs, toMs } = await since(from - 1)
-  // `from` may encode a second of an earlier log. The logs since then are lost too, and may have had older samples.
+  // If `from` is one of the offsets that this call yields, resume at its second. It may also encode a second of an earlier rebuild. Then
+  // the log that followed is lost too, and may have had samples from before that second, so start at the earlier of the two times.
   const oldestMs = Math.min(timeOf(from), from > offsets ? Infinity : fromMs)
   const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
   const publisher = writer + life
@@ -77,7 +82,8 @@ export async function* storedRecords(
   }
   for (const ref of refs.values()) builder.release(ref)
   yield record(toMs, begin - 1)
-  // Announce the refs of the real writers for the new log. The reader is already past this offset, so it sends no samples from these.
+  // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the same offset as the
+  // one above, which the reader has already passed, so it takes their refs but sends no samples from them.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }

@@ -1,6 +1,8 @@
-// Trims the shard logs in NATS. Every node periodically publishes the first offset that it still needs of each shard. The first in-sync
-// node in the shard's table row trims up to the lowest offset of all in-sync and learning replicas, once each of them has published one.
-// No other node takes over while that one is down, because the log must be kept for its replica until the planner has replaced it.
+// Trims the shard logs in NATS, by removing the records that no node needs any more. Every node periodically publishes the first offset
+// that it still needs of each shard. The first node in the table's list of a shard's in-sync replicas then trims the log up to the lowest
+// offset of all in-sync replicas and learners, once each of them has published one.
+//
+// While the trimming node is down, no other takes over: its own replica will need the log to catch up, unless the planner replaces it.
 import { smallest } from '../../src/base/extremes.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'

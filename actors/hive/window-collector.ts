@@ -1,5 +1,6 @@
-// Collects the samples of all shards in one time window, for upload to a bucket. For each shard, one node with an in-sync replica writes
-// the window as blocks, which this node then fetches.
+// Collects the samples of all shards in one time window, usually two hours, on the node that uploads them to a bucket
+// (actors/history/hive-shipping.ts). For each shard, one node with an in-sync replica writes the window as blocks, which this node then
+// fetches.
 import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
@@ -21,8 +22,10 @@ export type WindowCollectorDependencies = Readonly<{
 }>
 
 /**
- * Writes the blocks to a directory, which is emptied first. Returns their relative paths; [] if the hive has no samples in this window.
- * @throws PromhiveError UNAVAILABLE if no live node has all samples of a shard, or if a node still has spooled records.
+ * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to it; [] if the hive has no samples in
+ * this window.
+ * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a node still has spooled
+ * records.
  */
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
@@ -43,7 +46,7 @@ export async function collectWindow(
       files = transfer.files
     } else {
       const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer | null | undefined
-      // Older versions do not know this request.
+      // A node that runs an older release does not know this request, and gives an empty response.
       if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
       try {
         await fetcher.fetchGiven(node, transfer, target)
@@ -57,7 +60,10 @@ export async function collectWindow(
   return found
 }
 
-/** Assigns each shard to a node. Live nodes without shards are included, so that they can fail the request if they have spooled records. */
+/**
+ * By node: the shards to request from it, preferring this node's own replicas. Live nodes without shards are asked too, because a node
+ * fails the request while it has spooled records, which may have samples of the window.
+ */
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
   const shares = new Map<number, number[]>()
