@@ -1,5 +1,7 @@
-// Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node. File transfers are
-// served here: the files are put in a directory under ‹data›/promhive/outgoing, read in pieces, and removed on release.
+// Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node, but file transfers
+// are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to a replica's files, or with a block to
+// upload. The other node gets its id and list of files, reads the files in pieces, and then releases the transfer, which removes the
+// directory.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
@@ -29,7 +31,9 @@ export type PeerResponderDependencies = Readonly<{
   dataDirectory: string
   /** Runs a hive-wide admin command on this node. */
   obey: (order: AdminOrder) => Promise<unknown>
+  /** For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null if it has none. */
   baseOf: (shard: ShardId, before: Offset) => Base | null
+  /** For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown here. */
   sentOf: (shard: ShardId) => Uint8Array | null
   /** Number of spooled records that NATS has yet to accept. */
   recordsSpooled: () => number
@@ -37,6 +41,7 @@ export type PeerResponderDependencies = Readonly<{
   bring: (files: readonly CopiedFile[], from: number) => Promise<void>
 }>
 
+/** An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it never expires. */
 type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
 
 /** Operations that other nodes may request. */
@@ -47,9 +52,9 @@ const askable = new Map<string, Operation<unknown, unknown>>(
     operations.scopedCardinality, operations.queriedMetrics,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
-/** How long an operation waits for memory. The requesting node then releases its own memory for the query, and runs it again. */
+/** How long an operation waits for memory before it fails. The requesting node then frees the query's memory and restarts it (peers.ts). */
 const memoryWaitMs = 15_000
-/** Smaller responses are sent at once, and need not keep their memory reserved. */
+/** The memory of a response above this size stays reserved until it is sent. Smaller responses leave the process at once. */
 const heldBytesMin = 1 << 20
 
 export class PeerResponder {
@@ -68,7 +73,7 @@ export class PeerResponder {
     })
   }
 
-  /** Lets other nodes read these files. Unlike other transfers, this one never expires: the caller removes the directory. */
+  /** Offers existing files as a transfer with the given id. Unlike other transfers, it never expires: the caller removes the directory. */
   give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
     this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
   }
@@ -77,6 +82,7 @@ export class PeerResponder {
     return `${this.#deps.dataDirectory}/promhive/outgoing`
   }
 
+  /** @param gone fires when the response has been sent, or the requesting node has disconnected. */
   async respond(request: PeerRequest, gone: Cancellation): Promise<unknown> {
     switch (request.kind) {
       case 'ask':
@@ -128,7 +134,7 @@ export class PeerResponder {
     }
     return workers.queryMemory.run(demand, async (reservation) => {
       const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
-      // Reserve memory for the responses, for the encoded message, and for the smaller buffers that are discarded while it grows.
+      // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the encoder outgrows.
       const bytes = copiedBytes(responses)
       reservation.reserve(3 * bytes)
       if (bytes > heldBytesMin && !signal.aborted) signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
@@ -143,7 +149,10 @@ export class PeerResponder {
     return { ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory }))), until }
   }
 
-  /** Writes the samples of some shards in a time window as blocks, for upload. Fails while this node has spooled records. */
+  /**
+   * Writes the samples of some shards in a time window as blocks, and offers these as a transfer to the node that uploads to the bucket.
+   * Fails while this node has spooled records, because the window might lack their samples.
+   */
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
@@ -155,7 +164,7 @@ export class PeerResponder {
     })
   }
 
-  /** Ends a transfer to this node itself by moving its files to `directory`. */
+  /** Ends a transfer by moving its files to `directory`. This replaces the download when this node has requested the transfer itself. */
   take(transferId: string, directory: string): void {
     this.#deps.disk.rename(this.#given.get(transferId)!.directory, directory)
     this.#given.delete(transferId)

@@ -1,5 +1,5 @@
-// Sends HTTP requests to other nodes of the hive. Requests may run for minutes, so they do not rely on their timeout alone: they are
-// cancelled when the node's heartbeats stop, when it fails a ping, or when it has restarted.
+// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. It is
+// therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has restarted.
 import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -91,7 +91,8 @@ export class Peers {
     if (response.status === 200) return decodePeerMessage(response.body)
     if (response.status === 500) {
       const failure = decodeFailure(response.body)
-      // Release the query's memory here and run it again. Otherwise queries on two nodes could each wait for memory that the other holds.
+      // The peer had no memory for its part of the query. Free the query's memory on this node and restart the query, because two queries
+      // could deadlock if each held memory on one node while it waited for memory on the other.
       if (failure.detail['isWaitingForMemory'] === true) reservation?.restart()
       throw failure
     }
@@ -121,7 +122,7 @@ export class Peers {
       try {
         const waitedMs = this.#clock.monotonicMs() - startMs
         const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
-        // Older versions do not report their uptime.
+        // A ping returns the peer's uptime, or null from older versions. An uptime below the age of the pending request means a restart.
         const answeringMs = status === 200 ? ((decodePeerMessage(body) as number | null) ?? Infinity) : 0
         if (isOver) return
         if (answeringMs < waitedMs) lost()
@@ -142,8 +143,8 @@ export class Peers {
 }
 
 /**
- * The bytes of memory to reserve for each byte of a response. They cover the body, the smaller buffers that are discarded while it grows,
- * and the decoded value, which is much larger if it has an object for each series instead of columns.
+ * The bytes of query memory to reserve for each byte of the response to a request. They cover the body, the buffers that it outgrows while
+ * it is received, and the decoded value. That value is much larger if it has an object for each series instead of columns.
  */
 function expansionOf(request: PeerRequest): number {
   if (request.kind !== 'ask') return 3

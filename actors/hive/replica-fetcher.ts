@@ -1,5 +1,6 @@
-// Downloads the files of a replica from another node, at a limited rate. They go to a staging directory and are then moved into place, the
-// shard's directory last. After an interruption, complete files are not fetched again.
+// Downloads files from other nodes at a limited rate, mainly those of a replica. The source node offers them as a transfer: a list of files
+// that stay readable until the transfer is released (peer-responder.ts). A replica's files go to a staging directory and are then moved
+// into place, the shard's directory last. After an interruption, files that are already complete there are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -31,7 +32,9 @@ export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
   /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
-  /** A node repeats a `bring` request that it has given up on, while the first one may still be writing the same files. */
+  /**
+   * Runs one `bring` at a time: a node whose request has timed out repeats it, while the first call may still be writing the same files.
+   */
   readonly #bringing = new Serial()
   /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
@@ -41,10 +44,12 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Resolves when all files are in place. The caller must call `release` once the replica follows its log, and check that files and log
-   * together reach the offset `until`.
-   * @param clear removes this node's old files of the shard, once the new ones are fetched.
-   * @param reusesBlocks false if the local blocks may lack samples although their names match those of an in-sync replica.
+   * Downloads the replica of a shard from node `from`, and resolves when its files are in place. The caller must then open the replica,
+   * call `release` to end the transfer, and check that the files and the log together reach `until`, the last offset of the source's
+   * replica.
+   * @param clear drops this node's old replica of the shard. It is called after the download, before the new files are moved into place.
+   * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for a partial replica,
+   * whose blocks may lack samples.
    */
   async make(
     shard: ShardId,
@@ -90,8 +95,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Stages the files of a block that the old replica has too. They are hard-linked at once, because that replica is still running and may
-   * compact the block away during the download.
+   * Stages a block without downloading it, by hard links to the same block of this node's old replica. This is done before any download,
+   * because the old replica is still running and may remove the block in a compaction.
    */
   #reuse(directory: string, files: readonly CopiedFile[]): void {
     const { disk, dataDirectory } = this.#deps
@@ -111,7 +116,7 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Fetches the tombstones of a foreign block that is here already, because this node may have been down during a deletion. */
+  /** Merges the source's tombstones into a foreign block that this node already has, because this node may have missed a deletion. */
   async #deletions(directory: string, transferId: string, block: string, files: readonly CopiedFile[], from: NodeId): Promise<void> {
     const { disk, mergeTombstones } = this.#deps
     const tombstones = files.find(({ name }) => name.endsWith('/tombstones'))
@@ -122,7 +127,7 @@ export class ReplicaFetcher {
     disk.remove(staging)
   }
 
-  /** Downloads the files of a transfer that the caller has started into `directory`, and leaves them there. */
+  /** Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the transfer. */
   async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
     for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
   }

@@ -1,16 +1,21 @@
-// The life cycle of a node's replica of one shard: which work is in progress on it. shard-replicas.ts sends `reconcile` whenever the table
-// or the replica changes, does the work of the state that results, and sends `done` when it has ended or failed.
+// Decides what a node must do with its replica of one shard, by comparing its role in the table (`Role`) with the replica that it holds
+// (`Held`). Each state except `idle` is one kind of work. shard-replicas.ts sends `reconcile` whenever the table or the replica changes,
+// does the work of the resulting state, and sends `done` when that work has ended or failed.
 import { setup } from 'xstate'
 
-/** The node's role in the shard according to the table. `spare`: it is listed for a partial replica although an in-sync one is alive. */
+/**
+ * What the table lists the node for in this shard. `ready`: an in-sync replica. `learning`: a learner. `partial`: a partial replica, while
+ * all in-sync ones are down. `spare`: a partial replica, although a node with an in-sync one is alive again.
+ */
 export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
 /**
- * The replica that the node holds. `outdated`: it has diverged, or its log was trimmed past it, so it must be replaced.
- * `former`: it follows a log that has been replaced, and waits until log-changes.ts has determined where it continues.
+ * The replica that the node holds. `current`: it follows the shard's current log. `outdated`: it must be replaced, because its records
+ * differ from those of the current log, or the log was trimmed past it. `former`: it still follows a log that has been replaced, or its
+ * modulus differs from the table's during a split. No work starts for a former replica until it becomes current or outdated.
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
-/** `mayCopy`: the node is below its limit of simultaneous transfers. */
+/** `mayCopy`: the node is below its limit of simultaneous work on replicas and, if this replica is a new one, has memory for it. */
 type Reconcile = Readonly<{ type: 'reconcile'; role: Role; held: Held; mayCopy: boolean }>
 
 const when = (guard: (event: Reconcile) => boolean) => ({ guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event) })
@@ -32,15 +37,17 @@ export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonl
   initial: 'idle',
   states: {
     idle: { on: { reconcile } },
-    // Fetches the files of an in-sync replica if necessary, catches up with the log, and promotes itself.
+    // Fetches the files of an in-sync replica if necessary, catches up with the log, and lists the replica as in-sync in the table.
     copying: moving,
-    // An outdated replica writes the samples that no other one has to the log. It is then copied again or dropped.
+    // Writes the samples that only this outdated replica has to the current log. Then replaces the replica with a new copy, or drops it.
     renewing: moving,
-    // Removes the node from the in-sync replicas in the table, because its files are gone.
+    // The table lists an in-sync replica that this node does not have. Makes the node a learner, so that it copies the replica again.
     demoting: moving,
+    // Builds a partial replica from the records that the log still has.
     startingPartial: moving,
-    // A partial replica that waits for an in-sync one to catch up.
+    // Removes the partial replica from the table if an in-sync one has caught up. The partial one keeps serving queries during the check.
     yielding: { on: { reconcile, done: 'idle' } },
+    // Deletes a replica that the table no longer lists.
     dropping: moving,
   },
 })

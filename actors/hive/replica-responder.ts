@@ -1,6 +1,9 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
-// every record that the query must see. If it cannot ensure that, it throws UNAVAILABLE, and the caller tries another replica
-// (hive-holders.ts).
+// every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
+// the log, which it fetches from NATS. If it cannot ensure that, it throws UNAVAILABLE, and the caller (hive-holders.ts) tries another
+// replica. When all have failed, the caller makes a last attempt (`isPatient`), which waits longer and is served even without NATS.
+//
+// The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
@@ -29,10 +32,11 @@ export type ReplicaResponderDependencies = Readonly<{
   hasCrashed: boolean
 }>
 
-/** How long a query waits for earlier writes to be applied. */
+/** How long a query waits for a replica to apply records or to finish a split. */
 const appliedWaitMs = 2_000
+/** The same wait in the caller's last attempt, unless this node is partitioned. */
 const patientWaitMs = 10_000
-/** A replica that is more records than this behind the known end of its log must first catch up, except in the last attempt. */
+/** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
 const behindMax = 20
 const appliedPollMs = 5
 
@@ -86,7 +90,7 @@ export class ReplicaResponder implements OwnReplicas {
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
-        // Other nodes may have moved on to a new log that this replica does not follow.
+        // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to a new log.
         if (!isPatient && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
@@ -101,7 +105,8 @@ export class ReplicaResponder implements OwnReplicas {
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
-    // If a shard has split, the caller assumed the wrong series for it. It learns of the split from the table, and asks for both halves.
+    // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has other
+    // series, because of a split. The caller learns of the split from the table, and then asks for both parent and child.
     const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
     if (split !== undefined) {
       await this.#waitWhile(isSplitting, waitMs)
@@ -116,7 +121,10 @@ export class ReplicaResponder implements OwnReplicas {
     while (condition() && clock.monotonicMs() < endMs) await clock.sleep(busyPollMs)
   }
 
-  /** Returns this node's view of some shards. If NATS does not confirm the end of a log, it reports the highest offset known here. */
+  /**
+   * Reports the state of this node's replicas and logs of some shards, with its table if that is newer than `revision`. Nodes compare these
+   * views when NATS is down or has lost a log. If NATS does not confirm the end of a log, the highest offset known here is reported.
+   */
   async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, log, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership
@@ -127,7 +135,8 @@ export class ReplicaResponder implements OwnReplicas {
       if (isPartitioned) return applied
       const confirm = async (): Promise<typeof applied> => {
         const end = await hiveLog.endOf(shard)
-        // NATS reports a lost log as short or empty, and only a node with a replica notices the loss by itself.
+        // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So trust the end only if
+        // it reaches all offsets known here, and the log exists.
         const row = table.rows[shard]
         const isIntact = end >= Math.max(applied.end, row === undefined ? 0 : logOf(row) - 1) && (end > 0 || (await log.isThere(shard)))
         return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : applied
@@ -155,15 +164,16 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /**
-   * Whether the replica may lack records that another node acknowledged while it led the shard instead of this one. This holds until the
-   * replica has reached an end of the log that NATS confirmed at least `settledMs` after that time. Each shard is checked separately,
-   * because after a partition some logs recover long before others. `isPartitioned` is not enough: a node that is partitioned together
+   * Whether the replica may lack records that another node acked as the shard leader. This is assumed until the replica has reached an end
+   * of the log that NATS confirmed at least `settledMs` after another node can last have been the leader. Each shard is checked separately,
+   * because after a partition some logs recover long before others. Checking `isPartitioned` is not enough: a node that is cut off together
    * with its NATS server still receives its own heartbeats.
    */
   #mayLack(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // Another node may have led until its last claim, or until the last partition. A partition interrupts both the responses from NATS and
-    // the heartbeats. A pause in the responses alone means that there were few writes, and one in the heartbeats that a peer was down.
+    // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or since this node's
+    // last partition, in which it would have missed such a claim. Only a pause in both the responses from NATS and the heartbeats counts as
+    // a partition. A pause in the responses alone means that there were few writes, and one in the heartbeats alone that a peer was down.
     const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }

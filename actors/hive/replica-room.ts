@@ -1,5 +1,6 @@
-// Keeps a node from copying a replica for which it has no memory. When a node is lost, the others replace its replicas. If their heads
-// are already full, that would make them run out of memory too, so the shards keep fewer replicas until there is room or the node returns.
+// Keeps a node from copying a replica for which it has no memory. When a node is lost, the remaining nodes take over its replicas. If their
+// heads already fill their memory, they would run out of it and fail too. So the shards stay at fewer replicas until memory is free or the
+// lost node returns.
 import { nodeOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { ShardId } from '../../src/model/ids.ts'
@@ -26,7 +27,10 @@ export class ReplicaRoom {
     this.#retry = retry
   }
 
-  /** Whether this node may begin to copy a shard. @param copying the number of its replicas that are being built or dropped. */
+  /**
+   * Whether this node has the memory to begin copying a shard. After a refusal, the shard is refused until `retry` is called.
+   * @param copying the number of this node's replicas that are being built or dropped. Each counts as one more replica to fit in.
+   */
   admits(shard: ShardId, copying: number): boolean {
     if (this.#waiting.has(shard)) return false
     const { workers, membership, clock, logger } = this.#deps
@@ -47,8 +51,9 @@ export class ReplicaRoom {
   async #wait(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
     this.#waiting.add(shard)
-    // This node stops being a learner if the shard can do without it, because a learner lowers the series limits (`shardHeadBytes`) and
-    // keeps the planner from balancing replicas. If the table cannot be changed now, the next call tries again.
+    // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the planner from balancing
+    // replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory among all replicas that it has or learns. If
+    // the table cannot be changed now, the next refusal tries again.
     if (this.#withdrawn(membership.table.rows[shard]!) !== null)
       await membership.changeLogs?.(shard, (row) => this.#withdrawn(row)).catch(() => {})
     await clock.sleep(slowRetryMs)

@@ -1,12 +1,15 @@
-// Aligns size-based retention (`storage.tsdb.retention.size`) across the hive. All nodes delete blocks up to the same time, set by the
-// fullest node; otherwise queries over old data would see only some shards. Each node publishes the latest cutoff that it knows whenever it
-// checks its blocks.
+// Aligns size-based retention (`storage.tsdb.retention.size`) across the hive. If each node deleted blocks only on reaching its own limit,
+// queries over old data would see only some shards. So all nodes delete the blocks up to a common time, the cutoff, which the fullest
+// node sets. Each node publishes the latest cutoff that it knows whenever it applies retention to its blocks.
 import type { Bus } from '../../cluster/ports.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
 const subject = 'hive.room'
 
-/** `limit` is the sending node's size limit. Only nodes with that limit adopt its cutoff, so a mistyped flag deletes nothing on others. */
+/**
+ * The published message: a cutoff (`fromMs`) and the sender's size limit. Only nodes with the same limit adopt the cutoff, so a mistyped
+ * limit on one node deletes nothing on the others.
+ */
 type Room = Readonly<{ limit: string; fromMs: number }>
 
 export class RetentionHorizon {
@@ -36,7 +39,8 @@ export class RetentionHorizon {
   }
 
   #hear(limit: string, fromMs: number): void {
-    // A wrong clock may have left a block of the future. With its end as the cutoff, all nodes would delete every new block until then.
+    // The cutoff never exceeds the present. A wrong clock may have left a block that ends in the future, and with that end as the cutoff,
+    // all nodes would delete every new block until that time.
     this.#heard.set(limit, Math.min(this.#clock.nowMs(), Math.max(fromMs, this.fromMs(limit))))
   }
 

@@ -1,10 +1,11 @@
-// Turns all samples of a data directory into blocks that another hive can take. A node does this when it joins a hive with data of its
-// own, whether it ran alone before or was a member of a displaced hive. Each step can be repeated after a crash:
+// Seals a data directory: turns all its samples into foreign blocks, which a hive can read however it divides its series into shards. A
+// node does this when it joins a hive with data of its own, whether it ran alone before or was a member of a displaced hive. There are two
+// steps, and each can be repeated after a crash:
 //
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
 //   startOver   removes the old blocks and the storage's files in promhive/, and renames promhive/sealed to promhive/brought
 //
-// The node then joins like a new one, and brought-blocks.ts distributes the blocks.
+// The node then joins like a new one, and brought-blocks.ts distributes the blocks in promhive/brought to all nodes.
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, makeForeign, setAsideBlock } from '../../src/tsdb/block/directory.ts'
@@ -15,6 +16,7 @@ export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirect
 
 const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
 
+/** Whether `seal` has finished and `startOver` has yet to follow. */
 export function isSealed(disk: Disk, dataDirectory: string): boolean {
   return disk.exists(sealedDirectory(dataDirectory))
 }
@@ -26,7 +28,8 @@ export async function seal({ disk, random, dataDirectory }: SealDependencies, wr
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
-  // `write` covers only the blocks that the storage has open. Add any foreign blocks that it left out, and those still to be distributed.
+  // `write` covers only the blocks that the storage has open. Add the foreign blocks that it left out, and the blocks from an earlier join
+  // that are still waiting in promhive/brought to be distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
@@ -45,8 +48,8 @@ function isForeign(disk: Disk, block: string): boolean {
 }
 
 /**
- * If the samples are sealed, removes all other blocks and the rest of promhive/. Damaged blocks and promhive/recovered stay, because their
- * samples were not sealed. The storage must be closed.
+ * Resets a sealed data directory, so that the sealed blocks are its only data; does nothing if it is not sealed. Damaged blocks are set
+ * aside and promhive/recovered (snapshot-recovery.ts) stays, because their samples were not sealed. The storage must be closed.
  */
 export function startOver(disk: Disk, dataDirectory: string): void {
   const own = `${dataDirectory}/promhive`

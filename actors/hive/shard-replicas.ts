@@ -1,6 +1,10 @@
 // Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard with the replica that
 // it holds, and does the work that replica-machine.ts selects: create a replica from another node's files, build a partial one from the
 // log, replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
+//
+// When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is the current log. A
+// replica is outdated if it cannot follow that log, because their records differ or the log was trimmed past the replica. Before it is
+// replaced, it writes the samples that only it has to the current log.
 import { logOf, totalOf, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -43,12 +47,13 @@ type Replica = {
   /** Counts attempts to create, replace or drop the replica, so that a query can detect that one began while it was reading. */
   moves: number
   isOutdated: boolean
-  /** A table update by `#report` is in progress. */
+  /** A call of `#report` is in progress. */
   isReporting: boolean
 }
 
 type Work = Exclude<Replica['life']['state'], 'idle'>
 
+/** No replica begins to be copied or replaced while this many are being created, replaced or dropped. */
 const transfersAtOnceMax = 2
 
 export class ShardReplicas {
@@ -65,7 +70,7 @@ export class ShardReplicas {
     this.#poll()
   }
 
-  /** Shards are added when they are first used, because splits create new ones. */
+  /** The state of a shard's replica. It is created on first use, because splits add shards. */
   #of(shard: ShardId): Replica {
     while (this.#replicas.length <= shard)
       this.#replicas.push({ life: new LifeCycle(replicaMachine), moves: 0, isOutdated: false, isReporting: false })
@@ -90,14 +95,14 @@ export class ShardReplicas {
     return row !== undefined && workers.holds(shard) && workers.positionOf(shard)?.log === logOf(row)
   }
 
-  /** Whether this node has a replica that follows the shard's current log, and has the series that the table gives to the shard. */
+  /** Whether this node has a replica that follows the shard's current log and has the modulus that the table gives to the shard. */
   isInUse(shard: ShardId): boolean {
     const { table } = this.#deps.membership
     if (!this.followsLog(shard)) return false
     return this.#deps.workers.modulusOf(shard) === modulusOf(shard, table.rows.length)
   }
 
-  /** Whether the replica of a shard is about to be created or changed by a split, so that it is worth waiting for. */
+  /** Whether a split is about to create or change this node's replica of a shard, so that a query should wait for it instead of failing. */
   isSplitting(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const { rows, split } = membership.table
@@ -107,7 +112,7 @@ export class ShardReplicas {
     return isNew || this.followsLog(shard)
   }
 
-  /** Whether the replica of a shard is about to switch to a new log, so that it is worth waiting for. */
+  /** Whether the replica ends exactly where the shard's new log continues. It will soon switch to that log, so a query may wait for it. */
   isSwitching(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const row = membership.table.rows[shard]
@@ -115,7 +120,10 @@ export class ShardReplicas {
     return row !== undefined && position !== null && !this.#of(shard).isOutdated && endsAtBase(row, position)
   }
 
-  /** The state of this node's replica of the child's parent. `LogChangesDependencies.parentOf` in log-changes.ts explains the values. */
+  /**
+   * The state of this node's replica of the shard from which `child` splits off. `split`: it has split, and follows the current log.
+   * `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to follow the current log.
+   */
   parentOf(child: ShardId): 'split' | 'outdated' | 'waiting' {
     const { workers } = this.#deps
     const parent = parentOf(child)
@@ -125,12 +133,12 @@ export class ShardReplicas {
     return this.followsLog(parent) ? 'split' : 'waiting'
   }
 
-  /** Whether a replica is being created or dropped, and cannot serve queries. */
+  /** Whether a replica is being created, replaced or dropped, and cannot serve queries. */
   isMoving(shard: ShardId): boolean {
     return this.#of(shard).life.hasTag('moving')
   }
 
-  /** Number of times this node has started to create or drop its replica of a shard. */
+  /** How often this node has started to create, replace or drop its replica of a shard. A query compares it before and after reading. */
   movesOf(shard: ShardId): number {
     return this.#of(shard).moves
   }
@@ -140,7 +148,7 @@ export class ShardReplicas {
     const { number } = membership
     if (ready.includes(number)) return 'ready'
     // A node that is listed both as a learner and for a partial replica builds the partial one first, because a learner needs a live node
-    // to copy from. But it does not give up an outdated replica or one of a former log for that, because it may be the best one left.
+    // to copy from. It stays a learner if it holds an outdated replica or one of a replaced log, which may be the most complete one left.
     if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
     if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
@@ -158,8 +166,8 @@ export class ShardReplicas {
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
       if (this.#waitsForSplit(shard)) return
-      // A diverged replica follows the current log, but has older samples that the others lack. It is replaced only if there is another
-      // replica to copy from. If two have diverged, the node with the higher number goes first, so that the other's replica remains.
+      // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is replaced only if there is
+      // an in-sync replica to copy from. If two have diverged, the node with the higher number replaces its own first, so that one remains.
       const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
       const isSource = (node: NodeId): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
       if (isDiverged && row.ready.some(isSource)) this.#of(shard).isOutdated = true
@@ -177,7 +185,10 @@ export class ShardReplicas {
     })
   }
 
-  /** Whether work must wait: a replica that a split will create is not copied, and one that has split stays until its child is listed. */
+  /**
+   * Whether a split holds up all work on a shard: its replica is splitting, or has split but the table does not list the child yet, or is
+   * missing but need not be copied, because the split of a local replica will create it.
+   */
   #waitsForSplit(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
@@ -237,7 +248,7 @@ export class ShardReplicas {
     )
   }
 
-  /** Gives up the partial replica once an in-sync one has caught up and responds. */
+  /** Removes the partial replica from the table if an in-sync one has caught up and responds. The state `dropping` then deletes it. */
   async #dropPartial(shard: ShardId): Promise<void> {
     const { membership, clock, logger } = this.#deps
     if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(slowRetryMs)
@@ -245,7 +256,10 @@ export class ShardReplicas {
     await membership.dropPartial(shard)
   }
 
-  /** Records in the table that this node has no more samples of a lost log to contribute. Until then, queries report a gap. */
+  /**
+   * After the loss of a log, the table lists the nodes that may have samples which the new log lacks, and queries report a gap while any is
+   * listed. This takes the node off that list, once the records that it had to resend have been applied.
+   */
   #report(shard: ShardId): void {
     const replica = this.#of(shard)
     if (replica.isReporting) return
@@ -263,6 +277,7 @@ export class ShardReplicas {
       })
   }
 
+  /** Whether a live node's in-sync replica has reached the end of the log, and all records of the local replica. */
   async #isInSyncElsewhere(shard: ShardId): Promise<boolean> {
     const { membership, peers, hiveLog, workers } = this.#deps
     const { end } = await hiveLog.refresh(shard)
@@ -279,7 +294,7 @@ export class ShardReplicas {
 
   async #copy(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, log, clock, logger } = this.#deps
-    // A partitioned node could not follow the log.
+    // Wait out a partition, during which the new replica could not catch up with the log.
     while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
     if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
     const startMs = clock.monotonicMs()
@@ -296,16 +311,16 @@ export class ShardReplicas {
         replica.isOutdated = false
       }
       const made = await fetcher.make(shard, from, clear, !isPartial)
-      // The replica must know the current end of the log when it opens.
+      // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end first.
       await log.refresh(shard)
       await workers.hold(shard)
       await made.release()
       until = made.until
     } else await this.#catchUp(shard)
-    // If the log was replaced or the shard has split meanwhile, this replica must not become an in-sync one.
+    // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
     if (!this.isInUse(shard) || replica.isOutdated) return
-    // NATS may have lost records that the source node has only in memory, and that its files lack. A replica without them must not be
-    // promoted, because the source could then drop its own.
+    // The source node had received the log up to `until`. Its files may end earlier, and NATS may have lost the records in between. A
+    // replica without these records must not become in-sync, because the source could then drop the only replica that has them.
     if (workers.receivedTo(shard) < until) {
       await this.#drop(shard, true)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
@@ -315,8 +330,8 @@ export class ShardReplicas {
   }
 
   /**
-   * Waits until an existing replica has reached the end of the log or turns out to be outdated. It must not be promoted earlier, because
-   * promotion allows other replicas to be dropped.
+   * Waits until an existing replica has reached the end of the log, or is no longer `current` (replica-machine.ts). It must not become
+   * in-sync before it has caught up, because other nodes may then drop their replicas.
    */
   async #catchUp(shard: ShardId): Promise<void> {
     const { workers, hiveLog, clock } = this.#deps
@@ -329,7 +344,7 @@ export class ShardReplicas {
     }
   }
 
-  /** Schedules a replica for replacement, because its log was trimmed past it or was replaced. */
+  /** Marks a replica as outdated, which schedules its replacement: the log was trimmed past it, or a new log has other records. */
   renew(shard: ShardId): void {
     this.#of(shard).isOutdated = true
     this.#poll()

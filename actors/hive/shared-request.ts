@@ -1,7 +1,8 @@
-// Lets many callers share one expensive request without giving any of them a response that is older than its call.
+// Lets many callers share one expensive request. A caller never joins a request that has already started, because the response could then
+// show a state from before its call.
 import type { Clock } from '../../src/ports/clock.ts'
 
-/** Returns a function whose callers all get the response of the next request. Requests start at least `gapMs` apart. */
+/** Wraps `request` so that all calls made before its next start share that one response. Starts are at least `gapMs` apart. */
 export function sharedRequest<T>(clock: Clock, gapMs: number, request: () => Promise<T>): () => Promise<T> {
   let next: Promise<T> | null = null
   let startedMs = -Infinity
