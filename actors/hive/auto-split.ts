@@ -1,5 +1,6 @@
-// Asks for more shards when the hive has more nodes than shards, or a shard has too many series. A split cannot be undone, so the condition
-// must hold for a long time while all members are up. A rolling replacement of nodes or a burst of series therefore causes no split.
+// Raises the wanted number of shards in the table when the hive has more nodes than shards, or a shard that this node leads has too many
+// series. shard-splitter.ts then does the splits. A split cannot be undone, so the condition must hold for a long time while all members
+// are up. A rolling replacement of nodes or a burst of series therefore causes no split.
 import { wantedShards } from '../../cluster/placement/plan-splits.ts'
 import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -19,14 +20,18 @@ export type AutoSplitDependencies = Readonly<{
 
 /** A shard with more series is too large, because a single thread has to apply all its samples. */
 export const shardSeriesMax = 2_000_000
+/** How long the hive must have more nodes than shards before it splits. */
 export const outnumberedForMs = 30 * 60_000
-/** A series counts as active for an hour after its last sample, so this must be longer for a short burst to cause no split. */
+/**
+ * How long a shard must have too many series before the hive splits. A series counts as active for an hour after its last sample, so with
+ * less than an hour, even a short burst of series would cause a split.
+ */
 export const oversizedForMs = 3 * 3_600_000
 const pollEveryMs = 60_000
 
 export class AutoSplit {
   readonly #deps: AutoSplitDependencies
-  /** Since when each cause has held at every poll; Infinity while it does not. */
+  /** For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does not. */
   readonly #sinceMs = { nodes: Infinity, series: Infinity }
   #timer: Timer | null = null
   #stopped = false
@@ -65,6 +70,7 @@ export class AutoSplit {
     logger.warn({ from: shards, to, nodes: nodes.length, series }, 'The hive has outgrown its shards, and splits them')
   }
 
+  /** Notes whether a condition holds now, and returns whether it has held at every poll for `forMs`. */
   #hasLasted(cause: 'nodes' | 'series', holds: boolean, forMs: number): boolean {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#sinceMs[cause] = holds ? Math.min(nowMs, this.#sinceMs[cause]) : Infinity

@@ -1,6 +1,6 @@
-// Distributes the blocks that this node had before it joined an existing hive. Like foreign blocks, they contain series of all shards, so
-// every node needs them. This node asks each of the others to fetch them, and writes the file `told-‹node›` when that node has done so.
-// When all nodes have the blocks, it removes the directory.
+// Distributes the blocks that this node had before it joined an existing hive. sealed-blocks.ts has put them in the directory below. They
+// are foreign blocks, which may have series of any shard, so every node needs them. This node asks each of the others to fetch them, and
+// writes the file `told-‹node›` when that node has done so. When all nodes have the blocks, it removes the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { messageOf } from '../../src/base/errors.ts'
@@ -16,7 +16,7 @@ import { slowRetryMs, transferDeadlineMs } from '../membership/timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
-/** The fixed id of this transfer. Other transfers have random ids. */
+/** The id under which other nodes fetch the files of these blocks. Other file transfers have random ids. */
 export const broughtTransferId = 'brought'
 
 export type BroughtBlocksDependencies = Readonly<{
@@ -26,13 +26,13 @@ export type BroughtBlocksDependencies = Readonly<{
   clock: Clock
   logger: Logger
   dataDirectory: string
-  /** Lets other nodes fetch the files. */
+  /** Lets other nodes fetch these files of `directory` under the id `transferId` (peer-responder.ts). */
   give: (transferId: string, directory: string, files: readonly CopiedFile[]) => void
-  /** Called when new blocks have been placed in the data directory. */
+  /** Called when the blocks are in this node's data directory, so that the storage opens them. */
   onPlaced: () => Promise<void>
 }>
 
-/** Starts the distribution if there are such blocks. Returns a function that stops it. */
+/** Starts the distribution if this node has blocks from before it joined. Returns a function that stops it. */
 export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => void {
   const { peers, membership, disk, clock, logger, dataDirectory, give } = deps
   const directory = broughtDirectory(dataDirectory)

@@ -3,11 +3,15 @@
 // shard is tracked separately, because NATS may respond for one log and not for another.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
-/** `end` and `atMs` are the oldest confirmation that the replica has not reached yet. `end` is Infinity if there is none. */
+/**
+ * The state of one replica: it has the records up to the offset `received`, and is complete up to the monotonic time `completeMs`. `end`
+ * and `atMs` are the oldest confirmation whose offset it has not reached yet; `end` is Infinity if there is none.
+ */
 type Progress = { received: number; completeMs: number; end: Offset; atMs: number }
 
 export class ConfirmedEnds {
   readonly #shards: Progress[] = []
+  /** By shard: the first end that NATS has confirmed to this process. */
   readonly #firsts: number[] = []
 
   #of(shard: ShardId): Progress {

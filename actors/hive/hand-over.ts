@@ -1,6 +1,8 @@
-// Rescues the samples of a replica that has diverged from its shard's current log, by appending them to that log for all replicas.
-// The storage does not know which record a sample came from. So all samples are appended from the time of the oldest one that arrived
-// after the divergence, including those that the other replicas already have. Duplicates have no effect.
+// Rescues the samples of a diverged replica before it is replaced (shard-replicas.ts). The replica has applied records that the shard's
+// current log lacks, so their samples are read from it and appended to that log, from which all replicas get them.
+//
+// The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived after an offset. So
+// all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../src/model/appender.ts'
 import { labelsKey } from '../../src/model/labels.ts'
@@ -17,9 +19,13 @@ const spanMs = 60_000
 const samplesPerBatch = 5_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
+/** The number of appended samples, and the time range that was read. */
 export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: number }>
 
-/** Appends the samples received after `offset`, and resolves when all are durable. Stops early once `isWanted` returns false. */
+/**
+ * Appends the samples that this node's replica received after `offset`, the last offset up to which it agrees with the current log.
+ * Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
+ */
 export async function handOver(
   { workers, appender, clock }: HandOverDependencies,
   shard: ShardId,
@@ -56,6 +62,11 @@ export async function handOver(
   return { samples, ...span }
 }
 
+/**
+ * Appends the samples of these series as one batch.
+ * @param known the handles of the series opened so far, by their labels. New ones are added, and the caller releases them.
+ * @param lateMs how late the samples may be without being rejected as too old.
+ */
 async function append(
   appender: Appender,
   known: Map<string, SeriesHandle>,

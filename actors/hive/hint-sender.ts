@@ -1,8 +1,9 @@
 // Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the in-sync and partial
-// replicas of their shard, as hinted records that queries can see. Each node gets them in order, with one request in flight at a time.
+// replicas of their shard, as hinted records (hints) that queries can see. Each node gets them in order, with one request in flight at a
+// time. Sending is repeated periodically until the replicas have applied the spooled records from the log.
 //
-// A node holds hints in memory only, and loses them when it restarts. So each request names the last record that was delivered for each
-// shard, and a node that lacks it gets all unapplied records of that shard again.
+// A node holds hints in memory only, and loses them when it restarts. So each request names, in `after`, the last record of each shard that
+// was delivered to that node. If the node no longer has it, it gets all of the shard's unapplied spooled records again.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { HintRequest, SpooledId, PeerRequest } from '../../protocols/bus/peer-message.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
@@ -26,7 +27,11 @@ const requestBytesMax = 4 << 20
 
 /** The last record of a shard that a node has received, with its offset in the spool. */
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
-/** The delivery state for one node. `next` resolves when the queued delivery ends. Writers do not wait for a node that `isUnresponsive`. */
+/**
+ * The state of sending to one node. A delivery is a series of requests that sends it all spooled records that it lacks, and only one runs
+ * at a time. `delivered` is by shard. `next` resolves when the delivery that is waiting to start has ended; null if none is waiting.
+ * `isUnresponsive`: the last attempt failed, so `send` does not wait for this node.
+ */
 type Recipient = {
   readonly delivered: Map<number, Delivered>
   next: PromiseWithResolvers<void> | null
@@ -45,7 +50,10 @@ export class HintSender {
     this.#poll()
   }
 
-  /** Sends a shard's spooled records to its replicas. Waits at most `replyMs`, and not for nodes that are down or failed the last time. */
+  /**
+   * Sends a shard's spooled records to its replicas, and resolves when they have them, or after `replyMs`. It does not wait for nodes that
+   * are down or whose last delivery failed.
+   */
   async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
     const deliveries = this.#holders(shard).flatMap((node) => {
@@ -64,6 +72,7 @@ export class HintSender {
     this.#timer?.cancel()
   }
 
+  /** The nodes with an in-sync or partial replica of a shard. */
   #holders(shard: ShardId): number[] {
     const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
     return [...ready, ...partial]
@@ -148,14 +157,18 @@ export class HintSender {
     const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
     const lacking = ((await response) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
-    // Start over for shards whose hints the node has lost. If none had been delivered, it has no replica yet, and the next poll retries.
+    // `lacking` lists the shards whose hints the node refused. If it had taken earlier hints of a shard, it has lost them, so start over.
+    // If it had taken none, it has no replica yet, so skip the shard until the next delivery.
     const rewound = lacking.filter((shard) => delivered.delete(shard))
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
     return rewound.length > 0 || bytes > requestBytesMax
   }
 }
 
-/** Passes hints to the local storage workers. @returns the shards that have no replica here, or lack a record listed in `after`. */
+/**
+ * The receiving side: passes the hints of a request to this node's storage workers.
+ * @returns the shards whose hints were refused, because this node has no replica or lacks an earlier record that `after` names.
+ */
 export async function addHints(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(

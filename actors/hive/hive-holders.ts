@@ -1,10 +1,12 @@
-// Routes a query to one replica of each shard and collects the responses. It prefers the shard leader, which applies each record before the
-// writer gets its ack and therefore has all acknowledged samples. Any other replica must first catch up to the end of the log.
-// A replica in this node's zone is worth that wait, because traffic between zones is slower and often charged for.
+// Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. It prefers the shard
+// leader, which applies each record before the writer gets its ack and therefore has all acknowledged samples. Any other replica, and a new
+// leader, must first fetch the end of the log from NATS and catch up to it. A replica in this node's zone is worth that wait, because
+// traffic between zones is slower and often charged for. If a node fails, the next in-sync replica is tried.
 //
-// If all in-sync replicas of a shard fail, it polls all nodes for their view of the hive and tries again. In that attempt, nodes that
-// are partitioned from NATS may respond too, if they have every record that any node knows of. Partial replicas are the last resort.
-// Unreadable shards and possibly missing samples are reported to the caller as gaps (actors/storage-shard/shared/gaps.ts).
+// If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about the table and the
+// ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
+// that any node knows of. If that fails as well, it reads a partial replica. Unreadable shards and possibly missing samples are reported to
+// the caller as gaps (actors/storage-shard/shared/gaps.ts).
 import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -23,6 +25,7 @@ import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
+  /** Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond. */
   request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Offset of the last record this node has written to a shard. */
   written(shard: ShardId): Offset
@@ -36,9 +39,13 @@ export interface OwnReplicas {
   view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
 /**
- * `offsets`: the offset that each replica must have applied before it responds. `isLookedUp`: first fetch the ends of the logs from NATS.
- * `isPatient`: this is the last attempt, so wait longer and respond even if partitioned. `isPartial`: partial replicas may respond.
- * `total`: the number of shards in the caller's table, if the hive has split.
+ * Which shards a node must read, and what its replicas must ensure before they respond.
+ *
+ *   total        The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split.
+ *   offsets      For each of `shards`, the offset that the replica must have applied.
+ *   isLookedUp   The node must also fetch the end of each log from NATS, and apply the records up to it.
+ *   isPatient    This is the last attempt, so the node waits longer and responds even if it is partitioned.
+ *   isPartial    Partial replicas may respond.
  */
 export type ReadOptions = Readonly<{
   shards: readonly ShardId[]
@@ -49,15 +56,15 @@ export type ReadOptions = Readonly<{
   isPartial?: boolean
 }>
 
-/** The delay before a failed shard is retried. Most broken connections are restored within it. */
+/** The delay before the poll for the last attempt. Most broken connections are restored within it. */
 const againMs = 250
 /** The timeout for polling a node that was recently unreachable. It must exceed `replyMs`, the time that the node may wait for NATS. */
 const pollUnresponsiveMs = 1_300
+/** How long a query waits for the check whether NATS responds. */
 const probeMs = 500
-/**
- * The nodes of an unavailable shard are pinged at this interval. A query waits only briefly, because a dead host takes seconds to fail.
- */
+/** How often the nodes of an unavailable shard are pinged, and how often an unreachable node is polled again. */
 const pingEveryMs = 5_000
+/** How long a query waits for those pings. It is short, because a request to a dead host takes seconds to fail. */
 const pingWaitMs = 250
 
 /** The shards to request from one node. `isByZone`: for some of them, the node was chosen only because it is in this node's zone. */
@@ -73,17 +80,22 @@ type View = Readonly<{
   /** Shards whose log NATS has lost. Another replica may have more records, even one that the table no longer lists. */
   lost: ReadonlySet<number>
   /**
-   * Shards whose last records may be known to no node, because both the writer and the node that acknowledged them may have crashed since.
+   * Shards whose last records may be known to no node. Their writer and the node that acked them may both have crashed, and have not
+   * reached NATS since to learn where the log ends.
    */
   forgotten: ReadonlySet<number>
   /** By shard and node: wall time until which the replica had received all records. */
   completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /** Shards that may have records of which no responding node knows, because a node did not respond or a replica was recently removed. */
+  /**
+   * Shards that may have records of which no responding node knows: a member did not respond, or an in-sync replica was removed from the
+   * table and none of the others is known to be complete up to that time.
+   */
   outdated: ReadonlySet<number>
   /** By node: the shards whose replica lacks records that writers have spooled. */
   lacksSpooled: ReadonlyMap<number, readonly number[]>
 }>
 
+/** The hive's `SeriesHolders`: lets a query read the series of all nodes in the same way as those of the local storage workers. */
 export class HiveHolders implements SeriesHolders {
   readonly #membership: Membership
   readonly #own: OwnReplicas
@@ -91,14 +103,23 @@ export class HiveHolders implements SeriesHolders {
   readonly #clock: Clock
   /** By shard: its leader, and when that node became the leader. */
   readonly #leaders: { node: NodeId; sinceMs: number }[] = []
-  /** By shard: the in-sync replicas, and the wall time when one was last removed. It may have had records that the others lacked. */
+  /**
+   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed one may have had records that the rest lack.
+   */
   readonly #replicas: Readonly<{ ready: readonly NodeId[]; droppedMs: number }>[] = []
+  /** By node: until when queries avoid it, because a request could not reach it. */
   readonly #unresponsiveUntilMs = new Map<number, number>()
   /** By node: when a poll for its view last failed. */
   readonly #polledMs = new Map<number, number>()
-  /** Unavailable shards. Queries skip them until one of their nodes is alive again or responds to a ping. */
+  /**
+   * Unavailable shards: all their in-sync replicas failed a query's last attempt. Later queries that accept gaps do not try these replicas
+   * until one of their nodes sends heartbeats or responds to a ping.
+   */
   readonly #lost = new Set<number>()
-  /** Zones are ignored for a while after a replica chosen for its zone has failed. Such replicas fail whenever NATS does not respond. */
+  /**
+   * Zones are ignored for a while after a replica that was chosen for its zone has failed. Such a replica must fetch the end of the log, so
+   * it fails every time while NATS does not respond.
+   */
   #zonesIgnoredUntilMs = -Infinity
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -113,7 +134,8 @@ export class HiveHolders implements SeriesHolders {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
       this.#replicas[shard] = { ready, droppedMs: -Infinity }
     })
-    // Track every change, so that a leader that was briefly down waits `settledMs` again even if no query ran meanwhile.
+    // A leader is trusted to have all records only after it has led for `settledMs`. Follow every change of the membership, so that this
+    // time starts again for a leader that was briefly down, even if no query ran during its absence.
     this.#membership.onChange(() => {
       for (const shard of this.#membership.table.rows.keys()) {
         this.#leaderOf(shard)
@@ -123,6 +145,10 @@ export class HiveHolders implements SeriesHolders {
     })
   }
 
+  /**
+   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`, it
+   * is noted there, and the call throws only if nothing can be read or this process is fenced.
+   */
   async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
     const responses: A[] = []
     /** Shards for which no in-sync replica responds. */
@@ -130,6 +156,7 @@ export class HiveHolders implements SeriesHolders {
     let why: PromhiveError | null = null
     const failures = new Map<number, string>()
     const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
+    /** Shards that have yet to be read. */
     let open = this.#membership.table.rows.map((_, shard) => shard)
     let total = open.length
     /** Adds the children of unread shards that have split. A shard that was read before its split has already returned their series. */
@@ -176,7 +203,8 @@ export class HiveHolders implements SeriesHolders {
       outcomes.forEach((outcome, i) => {
         const { node, shards, isByZone = false } = shares[i]!
         if (outcome.status === 'fulfilled') {
-          // A new log may have started during the request. If a shard must now be skipped, request the rest of the share again.
+          // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The response covers all
+          // shards of the request together, so discard it and request the other shards again.
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return appendAll(open, shards)
           for (const shard of gaps === undefined || view === null ? [] : shards) {
@@ -191,7 +219,8 @@ export class HiveHolders implements SeriesHolders {
         const reason: unknown = outcome.reason
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
         if (isByZone) this.#zonesIgnoredUntilMs = this.#clock.monotonicMs() + absentPeerMs
-        // A reachable node that was chosen for its zone is not excluded, because it may still answer for the shards that it leads.
+        // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it. A node that was
+        // chosen for its zone and only refused is not excluded, because it may still answer for the shards that it leads.
         if (!isByZone || 'node' in reason.detail) failures.set(node, reason.message)
         if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
         appendAll(open, shards)
@@ -199,7 +228,8 @@ export class HiveHolders implements SeriesHolders {
     }
     followSplits()
     if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
-    // A newer process of this node may have samples that this one lacks. No poll reveals them, because both have the same node number.
+    // A fenced process must not answer: a newer incarnation of its node may have samples that it lacks. No poll would reveal them, because
+    // both have the same node number.
     if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
@@ -210,7 +240,10 @@ export class HiveHolders implements SeriesHolders {
     return nextToSplit(this.#membership.table) !== null
   }
 
-  /** Checks whether NATS is down or this node is merely idle. One probe serves all queries of the next few seconds. */
+  /**
+   * Sends NATS a request after a long time without a response, which may only mean that this node is idle. A response resets `quietMs`, so
+   * that leaders are trusted again. One probe serves all queries of the next few seconds.
+   */
   #probe(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#probedMs > partitionedMs) {
@@ -220,7 +253,10 @@ export class HiveHolders implements SeriesHolders {
     return this.#probing
   }
 
-  /** Adds a gap for samples that other nodes have yet to append to a shard's new log. Returns whether the query must skip the shard. */
+  /**
+   * After a shard's log was lost and replaced, some nodes may owe it samples: they have them, but have yet to append them to the new log.
+   * Adds a gap if that affects the query's range. Returns whether the query must skip the shard, because it needs the whole range.
+   */
   #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
     if (untilMs <= gaps.startMs) return false
@@ -282,6 +318,7 @@ export class HiveHolders implements SeriesHolders {
     await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
   }
 
+  /** Whether a shard is still unavailable (see `#lost`). Always false on a partitioned node, which cannot know who is alive. */
   #isLost(shard: ShardId): boolean {
     const { ready } = this.#membership.table.rows[shard]!
     const { number, isPartitioned } = this.#membership
@@ -368,7 +405,8 @@ export class HiveHolders implements SeriesHolders {
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // Nodes that fail are left out of the view.
     await Promise.allSettled(nodes.map((one) => sendRequest(one.number)))
-    // Even a node that was down may be writing: it may have restarted on the other side of a partition.
+    // Any member that did not respond may have written unknown records, even one that counts as down: it may have restarted on the other
+    // side of a partition.
     const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
     // The poll may have brought a newer table with more nodes.
     const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
@@ -393,7 +431,10 @@ export class HiveHolders implements SeriesHolders {
     }
   }
 
-  /** Finds the replicas that lack the newest spooled records. A node that restarted or was unreachable gets the hinted records late. */
+  /**
+   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such records as hinted records,
+   * but a node that has restarted or was unreachable gets them late.
+   */
   async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
     const { table, number } = this.#membership
     const request = async (node: NodeId): Promise<[number, readonly number[]]> => {
@@ -461,6 +502,7 @@ export class HiveHolders implements SeriesHolders {
     return nodes.find((node) => nodeOf(table, node)?.zone === zone && this.#membership.isAlive(node) && this.#isReached(node))
   }
 
+  /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */
   #isReached(node: NodeId): boolean {
     return this.#clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
   }
@@ -478,7 +520,10 @@ export class HiveHolders implements SeriesHolders {
     return known?.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
   }
 
-  /** Whether the planner may soon change the leader. A leader that is partitioned just then would not notice, and miss later writes. */
+  /**
+   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned just
+   * then, it would not learn of the change, and would answer without the records that its successor acks.
+   */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!

@@ -2,6 +2,12 @@
 // starts a new log and records it in the table. Replicas with exactly the same records switch to the new log. Any other replica appends the
 // samples that only it has to the new log, and is then replaced (shard-replicas.ts).
 //
+// The shard's row in the table lists each new log with two offsets (cluster/placement/later-logs.ts):
+//
+//   first   The offset of its first record, which also identifies the log. A replica's position is this id and its last offset.
+//   base    The last offset of the replica that it continues from. If that replica is down or lost before another one follows the new log,
+//           the log gets a new base from a remaining replica.
+//
 // The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one of them starts it.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
@@ -35,24 +41,39 @@ export type LogChangesDependencies = Readonly<{
   ackedTo: (shard: ShardId) => Offset
   /** Time of the newest sample in this node's replica. */
   newestMs: (shard: ShardId) => Promise<number>
-  /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
+  /**
+   * Whether a replica that ends at this offset was loaded from a snapshot after a crash, and may lack later records that it had applied.
+   */
   isTorn: (shard: ShardId, offset: Offset) => boolean
   /** Replaces a replica, because its records differ from those of the current log. */
   renew: (shard: ShardId) => void
   /** Called before the replica continues in the log that begins at `first`. */
   begins: (shard: ShardId, first: Offset) => Promise<void>
   /**
-   * The state of this node's replica of the child's parent. `split`: it has split, and follows the current log. `outdated`: it is gone, or
-   * has split and is being replaced. `waiting`: it has yet to split or to follow the current log.
+   * The state of this node's replica of the shard from which `child` splits. `split`: it has split, and follows its current log.
+   * `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to follow its current log.
    */
   parentOf: (child: ShardId) => 'split' | 'outdated' | 'waiting'
   /** Called after the replica has switched to the new log. */
   joined: (shard: ShardId) => void
 }>
 
+/**
+ * `polls` and `waitedMs`: the number of attempts and their total time. Both stay 0 while this node is partitioned or the table lacks the
+ * shard. `isOver`: see `continueLog`.
+ */
 type Attempt = Readonly<{ polls: number; waitedMs: number; isOver: () => boolean }>
-/** `isBefore`: the table lists that node before this one, which breaks ties. */
+/** The position of another node's in-sync replica. `isBefore`: the table lists that node before this one, which breaks ties. */
 type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
+/**
+ * What the other nodes have reported about a shard.
+ *
+ *   positions        The positions of their in-sync replicas.
+ *   offsets          By node: the last offset of its replica, in-sync or not.
+ *   applied          The `discardedTo` of each node: replicas have applied that record, and its writer cannot resend it.
+ *   acked            By node, including this one: its `ackedTo`.
+ *   isUnresponsive   A node with an in-sync replica did not respond, or has not opened the replica yet.
+ */
 type Others = Readonly<{
   positions: readonly OtherPosition[]
   offsets: ReadonlyMap<number, number>
@@ -73,7 +94,11 @@ export class LogChanges {
     this.#deps = deps
   }
 
-  /** Resolves with the position where the replica continues. Null means that it must be replaced or that the recovery was cancelled. */
+  /**
+   * Called when a replica's log is lost or replaced, and for the new child of a split. Polls until it is decided where the replica
+   * continues, and resolves with that position. Null means that the replica must be replaced or that the recovery was cancelled.
+   * @param isOver whether the replica has been dropped since the call, which cancels the recovery.
+   */
   async continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     let sinceMs = clock.monotonicMs()
@@ -109,8 +134,8 @@ export class LogChanges {
       const row = rows[parentOf(shard)]!
       const parent = this.#deps.parentOf(shard)
       const log = { first: nextLog(Math.max(replica.offset, logOf(row)), random.next()), splitMs: Math.max(0, Math.round(clock.nowMs())) }
-      // The parent has continued without this replica, so the true base is unknown. No replica ends at base 0, so the child's log will
-      // count as lost, and the usual recovery chooses a base.
+      // This node's replica of the parent is outdated, so the offset at which the in-sync replicas split is unknown here. No replica ends
+      // at base 0, so none will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
       if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
       const isBase = parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
       return isBase ? withChild(table, { ...log, base: replica.offset }) : null
@@ -120,7 +145,14 @@ export class LogChanges {
     if (shard < membership.table.rows.length) logger.info({ shard: parentOf(shard), child: shard }, 'A shard has split')
   }
 
-  /** One attempt of `continueLog`. Resolves with undefined if there is no decision yet. */
+  /**
+   * One attempt of `continueLog`. Resolves with undefined if there is no decision yet. The cases, in order:
+   *
+   *   - The replica ends at the base of a new log: it switches to that log.
+   *   - Its log is still the current one, and intact: it stays in it.
+   *   - The current log is intact, and another in-sync replica follows it: this replica is replaced.
+   *   - Otherwise the replica with the most records starts a new log, or becomes the new base of the current one if that is intact.
+   */
   async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs, isOver }: Attempt): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, random, logger, save, renew } = this.#deps
     const row = membership.table.rows[shard]!
@@ -140,16 +172,17 @@ export class LogChanges {
     // Among the nodes with the most records, the first in the table starts the log.
     const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
     const isWaiting = (others.isUnresponsive && waitedMs < absentPeerMs) || (isBehind && waitedMs < takeOverMs)
-    // If no in-sync replica responds for `lostMs`, another replica may start the log. But a partial replica must not: in-sync replicas
-    // that return later would be dropped, and the older records that only they have would be lost.
+    // If no in-sync replica responds for `lostMs`, one that is not in-sync, such as a learner's, may start the log. But a partial replica
+    // must not: in-sync replicas that return later would be dropped, and the older records that only they have would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
     const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
     // Save the replica first, because the new log will not contain its records.
     if (!(await save(shard)) && waitedMs < 2 * takeOverMs) return undefined
     const gone = await this.#gone(shard, row, replica.offset, others, isThere ? (base ?? 0) : 0)
-    // Other nodes may have more records: unresponsive ones, partial replicas that kept going while all in-sync ones were down, and nodes
-    // that have yet to drop a replica.
+    // Collect the nodes that may have records that this replica lacks. The table lists them as `owed`, and queries report a gap until they
+    // have appended their samples to the new log. They are unresponsive nodes, partial replicas that kept going while all in-sync ones were
+    // down, and nodes that have yet to drop a replica.
     const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const replicas = [...row.ready, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
     // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
@@ -180,8 +213,9 @@ export class LogChanges {
   }
 
   /**
-   * Determines which records are permanently lost, by comparing the replica with the last applied offset that each live writer knows.
-   * @param base if the current log still exists, the offset that it continues from, which is then used instead; otherwise 0.
+   * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later ones that were acked,
+   * but that their writers can no longer resend. Undefined if no loss is known.
+   * @param base 0 for a new log. If an existing log gets a new base, its previous base: the records from `offset` up to there are lost.
    */
   async #gone(shard: ShardId, row: TableRow, offset: Offset, others: Others, base: Offset): Promise<GoneRecords | undefined> {
     const { clock, discardedTo, newestMs, isTorn } = this.#deps
@@ -192,9 +226,10 @@ export class LogChanges {
   }
 
   /**
-   * Whether this replica may begin to follow a new log, and create its stream if that is missing. NATS may have lost the stream after
-   * another replica had read from it. A second stream would have other records at the same offsets, which that replica would skip. So only
-   * an in-sync replica creates it, and only if all other in-sync replicas confirm that they have not read from it.
+   * Whether this replica may begin to follow a new log, and create the log's stream if that is missing. A missing stream may have existed
+   * before: NATS may have lost it after another replica had read from it. A second stream would have different records at the same offsets,
+   * which that replica would skip. So only an in-sync replica creates the stream, and only if all other in-sync replicas confirm that they
+   * have read no record of the log.
    */
   async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
@@ -205,7 +240,8 @@ export class LogChanges {
     const { positions, isUnresponsive } = await this.#others(shard, row, row.ready)
     const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
     if (followers.length > 0) return this.#isThere(shard, first, followers)
-    // After a slow poll, a replica may have read from the stream since it responded. A partitioned node may be on other NATS servers.
+    // The responses count only if they are fresh: after a slow poll, a replica may have read from the log since it responded. And if this
+    // node is partitioned, the stream may exist on NATS servers other than its own.
     return !isUnresponsive && clock.monotonicMs() - startMs <= replyMs && !membership.isPartitioned
   }
 
@@ -218,10 +254,7 @@ export class LogChanges {
     )
   }
 
-  /**
-   * Polls the other nodes. `positions` has their in-sync replicas, and `offsets` the last offset of any kind of replica. `applied` has
-   * their `discardedTo`, and `acked` their `ackedTo` and this node's. `isUnresponsive` is set if an in-sync replica's position is unknown.
-   */
+  /** Asks the nodes in `only` about a shard; by default all other nodes that are alive or have an in-sync or partial replica of it. */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
     const { membership, request } = this.#deps
     const { number, table } = membership
