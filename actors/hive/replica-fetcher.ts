@@ -156,7 +156,7 @@ export class ReplicaFetcher {
   ): Promise<void> {
     const { peers, disk } = this.#deps
     const path = `${directory}/${name}`
-    if (disk.exists(path) && disk.stat(path).sizeBytes === bytes) {
+    if (disk.exists(path) && disk.stat(path).sizeBytes === bytes && isIdentifiedBySize({ name, bytes })) {
       progress.fetched += bytes
       return
     }
@@ -223,6 +223,11 @@ export class ReplicaFetcher {
 /** The name of the block that a file belongs to, or '' for a file in the shard's directory. */
 function blockOf(name: string): string {
   return name.startsWith('blocks/') ? name.split('/')[1]! : ''
+}
+
+/** Whether a file with the same name and size has the same content. A deletion rewrites some files, often without changing their size. */
+function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
+  return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !name.endsWith('/deletions')
 }
 
 /** Whether this node already has a file's block. */

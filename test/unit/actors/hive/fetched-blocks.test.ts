@@ -1,8 +1,11 @@
 import { expect, it } from 'vitest'
 import { ReplicaFetcher, transferredFiles } from '../../../../actors/hive/replica-fetcher.ts'
+import { utf8Bytes, utf8Text } from '../../../../src/base/bytes.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
+import { replaceFile } from '../../../../src/ports/disk.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
+import { readTombstones, Tombstones, writeTombstones } from '../../../../src/tsdb/block/tombstones.ts'
 import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
 it('leaves nothing of a block that only an interrupted transfer had', async () => {
@@ -62,4 +65,25 @@ it('fetches brought blocks once if their node repeats its request during the dow
   await settle(fetcher.bring(2, 'id', files), fetcher.bring(2, 'id', files))
   expect(reads).toHaveLength(files.length)
   expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
+})
+
+it.each([
+  ['its old replica', '/data'],
+  ['an interrupted transfer', '/data/promhive/incoming/0/blocks'],
+])('gets a deletion that has left the size of the files of %s unchanged', async (_, blocks) => {
+  const { disk, write, block, files, reads, fetcher, settle } = fetcherWithSource()
+  const deleteUntil = (blockDirectory, shardDirectory, maxTime) => {
+    const tombstones = new Tombstones()
+    tombstones.add(1, { minTime: 0, maxTime })
+    writeTombstones(disk, blockDirectory, tombstones)
+    disk.makeDirectory(shardDirectory)
+    replaceFile(disk, `${shardDirectory}/deletions`, utf8Bytes(`{"offset":${maxTime}}`))
+  }
+  deleteUntil(`${blocks}/${write(blocks)}`, '/data/promhive/incoming/0/shard', 10)
+  deleteUntil(`/source/blocks/${block}`, '/source/shard', 20)
+  files.splice(0, Infinity, ...transferredFiles(disk, '/source'))
+  await settle(fetcher.make(0, 2, async () => {}))
+  expect(readTombstones(disk, `/data/${block}`).of(1)).toEqual([{ minTime: 0, maxTime: 20 }])
+  expect(utf8Text(disk.read('/data/promhive/shards/0/deletions'))).toBe('{"offset":20}')
+  expect(reads).toEqual([`blocks/${block}/tombstones`, 'shard/deletions'])
 })
