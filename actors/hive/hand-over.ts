@@ -46,19 +46,22 @@ export async function handOver(
       }
     }
   }
-  for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
-    const range = { matchers: everything, startMs, endMs: startMs + spanMs - 1, samplesMax: Infinity }
-    const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
-    for (let from = 0; from < responses.length;) {
-      let to = from
-      let count = 0
-      while (to < responses.length && count < samplesPerBatch) count += responses[to++]!.times.length
-      await write(responses.slice(from, to))
-      samples += count
-      from = to
+  try {
+    for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
+      const range = { matchers: everything, startMs, endMs: startMs + spanMs - 1, samplesMax: Infinity }
+      const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
+      for (let from = 0; from < responses.length;) {
+        let to = from
+        let count = 0
+        while (to < responses.length && count < samplesPerBatch) count += responses[to++]!.times.length
+        await write(responses.slice(from, to))
+        samples += count
+        from = to
+      }
     }
+  } finally {
+    for (const handle of handles.values()) appender.release(handle)
   }
-  for (const handle of handles.values()) appender.release(handle)
   return { samples, ...span }
 }
 

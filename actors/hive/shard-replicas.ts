@@ -35,7 +35,7 @@ export type ShardReplicasDependencies = Readonly<{
   fetcher: ReplicaFetcher
   /** Appends the samples that a replica received after an offset to the current log. */
   handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
-  /** Whether a replica that ends at this offset was restored from a snapshot and lacks later records that it had once applied. */
+  /** Whether a replica that ends at this offset was restored from a snapshot and may lack later records that it had once applied. */
   isTorn: (shard: ShardId, offset: Offset) => boolean
   peers: Pick<Peers, 'request'>
   clock: Clock
@@ -311,10 +311,13 @@ export class ShardReplicas {
         replica.isOutdated = false
       }
       const made = await fetcher.make(shard, from, clear, !isPartial)
-      // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end first.
-      await log.refresh(shard)
-      await workers.hold(shard)
-      await made.release()
+      try {
+        // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end first.
+        await log.refresh(shard)
+        await workers.hold(shard)
+      } finally {
+        await made.release()
+      }
       until = made.until
     } else await this.#catchUp(shard)
     // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.

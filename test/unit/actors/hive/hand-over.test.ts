@@ -28,3 +28,12 @@ it('in remote write, after a log was lost', async () => {
   const [{ bytes }] = await Array.fromAsync(storedRecords(stored, 1, 2 ** 32, 1))
   expect(startsOf(decodeWriteBatch(bytes))).toEqual([[0, 5], [7]])
 })
+
+it('releases the series that it has opened if the replica fails', async () => {
+  const [open, released] = [new Set(), []]
+  const appender = { open: (labels) => open.add(labels).size, release: (handle) => released.push(handle), append: async () => {} }
+  const requestAbout = async (_, __, { startMs }) => (startMs === nowMs ? [series] : Promise.reject(new Error('the worker has failed')))
+  const workers = { requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }), requestAbout }
+  await expect(handOver({ workers, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)).rejects.toThrow('the worker has failed')
+  expect(released).toEqual([1, 2])
+})

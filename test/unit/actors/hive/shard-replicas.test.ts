@@ -102,6 +102,13 @@ it('makes an outdated replica anew', async () => {
   expect(replicas.outdated).toBe(0)
 })
 
+it('releases a transfer if the new replica cannot be opened', async () => {
+  const log = { end: () => 5, refresh: () => Promise.reject(new Error('NATS is down')) }
+  const { clock, done } = node([{ ready: [2], learning: [1] }], [], { log })
+  await clock.advance(100)
+  expect(done).toEqual(['fetch 0 from 2', 'release 0'])
+})
+
 it('makes two replicas at a time, and waits after a failure', async () => {
   const row = { ready: [2], learning: [1] }
   const fetcher = { progress: new Map(), make: () => Promise.reject(new Error('the other node ends')) }
