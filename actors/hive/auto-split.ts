@@ -23,8 +23,8 @@ export const shardSeriesMax = 2_000_000
 /** How long the hive must have more nodes than shards before it splits. */
 export const outnumberedForMs = 30 * 60_000
 /**
- * How long a shard must have too many series before the hive splits. A series counts as active for an hour after its last sample, so with
- * less than an hour, even a short burst of series would cause a split.
+ * How long a shard must have too many series before the hive splits. It is well above an hour, because even the series of a short
+ * burst count as active for an hour after their last sample.
  */
 export const oversizedForMs = 3 * 3_600_000
 const pollEveryMs = 60_000
@@ -59,12 +59,15 @@ export class AutoSplit {
     const shards = table.rows.length
     const nodes = table.nodes.filter(({ state }) => state !== 'left')
     const isCalm = !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
+    // No other split may be pending, and all nodes must run a version that can follow one.
     const mayGrow = isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
     const series = mayGrow ? await this.#mostSeries() : 0
     const isOutnumbered = this.#hasLasted('nodes', mayGrow && nodes.length > shards, outnumberedForMs)
     const isOversized = this.#hasLasted('series', series > shardSeriesMax, oversizedForMs)
     if (!isOutnumbered && !isOversized) return
+    // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.
     const to = isOutnumbered ? powerOfTwoAbove(nodes.length) : 2 * shards
+    // Another node may have raised the number while this one counted its series.
     if (wantedShards(membership.table) !== shards) return
     await membership.reshard(to)
     logger.warn({ from: shards, to, nodes: nodes.length, series }, 'The hive has outgrown its shards, and splits them')

@@ -1,6 +1,6 @@
 // Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the in-sync and partial
 // replicas of their shard, as hinted records (hints) that queries can see. Each node gets them in order, with one request in flight at a
-// time. Sending is repeated periodically until the replicas have applied the spooled records from the log.
+// time. Requests are repeated, if need be without records, until the replicas have applied the spooled records from the log.
 //
 // A node holds hints in memory only, and loses them when it restarts. So each request names, in `after`, the last record of each shard that
 // was delivered to that node. If the node no longer has it, it gets all of the shard's unapplied spooled records again.
@@ -29,7 +29,7 @@ const requestBytesMax = 4 << 20
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
 /**
  * The state of sending to one node. A delivery is a series of requests that sends it all spooled records that it lacks, and only one runs
- * at a time. `delivered` is by shard. `next` resolves when the delivery that is waiting to start has ended; null if none is waiting.
+ * at a time. `delivered` is by shard. Callers that arrive during a delivery share the following one, and wait for `next`.
  * `isUnresponsive`: the last attempt failed, so `send` does not wait for this node.
  */
 type Recipient = {
@@ -52,7 +52,7 @@ export class HintSender {
 
   /**
    * Sends a shard's spooled records to its replicas, and resolves when they have them, or after `replyMs`. It does not wait for nodes that
-   * are down or whose last delivery failed.
+   * are down or whose last attempt failed.
    */
   async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
@@ -158,7 +158,7 @@ export class HintSender {
     const lacking = ((await response) as readonly number[] | null) ?? []
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If it had taken earlier hints of a shard, it has lost them, so start over.
-    // If it had taken none, it has no replica yet, so skip the shard until the next delivery.
+    // If it had taken none, it has yet to open its replica, so skip the shard until the next delivery.
     const rewound = lacking.filter((shard) => delivered.delete(shard))
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
     return rewound.length > 0 || bytes > requestBytesMax

@@ -3,7 +3,7 @@
 // steps, and each can be repeated after a crash:
 //
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
-//   startOver   removes the old blocks and the storage's files in promhive/, and renames promhive/sealed to promhive/brought
+//   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to promhive/brought
 //
 // The node then joins like a new one, and brought-blocks.ts distributes the blocks in promhive/brought to all nodes.
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
@@ -21,15 +21,15 @@ export function isSealed(disk: Disk, dataDirectory: string): boolean {
   return disk.exists(sealedDirectory(dataDirectory))
 }
 
-/** @param write writes or links all samples as blocks into the given directory. */
+/** @param write writes the head as blocks into the given directory, and links the blocks that the storage has open. */
 export async function seal({ disk, random, dataDirectory }: SealDependencies, write: (directory: string) => Promise<void>): Promise<void> {
   const unfinished = `${sealedDirectory(dataDirectory)}.tmp`
   const blocks = `${unfinished}/blocks`
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
-  // `write` covers only the blocks that the storage has open. Add the foreign blocks that it left out, and the blocks from an earlier join
-  // that are still waiting in promhive/brought to be distributed.
+  // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be
+  // distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
@@ -48,8 +48,9 @@ function isForeign(disk: Disk, block: string): boolean {
 }
 
 /**
- * Resets a sealed data directory, so that the sealed blocks are its only data; does nothing if it is not sealed. Damaged blocks are set
- * aside and promhive/recovered (snapshot-recovery.ts) stays, because their samples were not sealed. The storage must be closed.
+ * Resets a sealed data directory, so that the storage finds only the sealed blocks; does nothing if it is not sealed. Files whose samples
+ * could not be sealed are kept for the operator: damaged blocks are set aside, and promhive/recovered (snapshot-recovery.ts) stays. The
+ * storage must be closed.
  */
 export function startOver(disk: Disk, dataDirectory: string): void {
   const own = `${dataDirectory}/promhive`

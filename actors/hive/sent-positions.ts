@@ -1,8 +1,9 @@
-// Stores the remote-write progress of one shard in NATS, so that another node can resume it. The value also names the sending node. Changes
-// are stored by compare-and-set before the request is sent, and a node stops sending when it finds that another has overwritten the value.
-// So only one node makes new requests, and a request that was in flight when its node failed is repeated unchanged.
+// Stores the remote-write progress of one shard as a value in NATS, so that another node can take over the sending. The value names the
+// sending node, and has two positions in the log for each write shard of each endpoint: all samples before `done` are handled, and those
+// from there to `sending` are in the HTTP request that is in flight.
 //
-// Each endpoint has two sets of positions: all samples before `done` are handled, and those from there to `sending` are in flight.
+// The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has overwritten them.
+// So only one node makes new requests. If it fails, its successor builds the same request again from the two positions.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -22,6 +23,7 @@ const triesMax = 3
 type Endpoints = ReadonlyMap<string, EndpointPositions>
 /** `owner` is the sending node; 0 after a clean handover, with no request in flight. Release 0.1 writes no `epoch`. */
 export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoints: Endpoints }>
+/** The value as it was read from NATS, with the version that the next compare-and-set must name. */
 export type Taken = Sent & Readonly<{ version: number }>
 
 const rows = list(list(integer))
@@ -57,7 +59,7 @@ function isSending({ done, sending }: EndpointPositions): boolean {
   return done.some((row, i) => isBefore(row, sending[i] ?? row))
 }
 
-/** Forgets in-flight requests from a lost log, which cannot be built again. `begin` is the first offset of the log that replaced it. */
+/** Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it. */
 export function sentInLog(sent: Taken, begin: Offset): Taken {
   const all = Array.from(sent.endpoints, ([key, { done, sending }]) => {
     const isLost = done.some((row) => row[0]! < begin)
@@ -72,10 +74,13 @@ export type SentPositionsDependencies = Readonly<{
   node: NodeId
   epoch: number
   value: VersionedValue
-  /** Stores the bases: the mappings from series refs to labels at given offsets. */
+  /** Stores the bases, which are too large for NATS, on this node's disk. A successor uses its own, or fetches one from a peer. */
   file: PositionsFile
   clock: Clock
-  /** False while this shard is the child of a split, and its parent still has older samples for the endpoint (split-sending.ts). */
+  /**
+   * Whether a request may be sent to the endpoint with this key. The child of a split must wait until its parent has sent the older samples
+   * (split-sending.ts).
+   */
   allows: (key: string) => Promise<boolean>
   /** Called when the stored value no longer names this process as the sender. */
   onLost: () => void
@@ -90,10 +95,11 @@ export class SentPositions implements PositionStore {
   #check = 0
   #stored: Endpoints
   #storedMs = 0
-  /** The latest write, and the write that is queued but has not started. */
+  /** The latest write to NATS. */
   #last: Promise<boolean> = Promise.resolve(true)
+  /** The write that is queued but has not started. */
   #next: Promise<boolean> | null = null
-  /** Whether this process has stopped being the shard's sender. */
+  /** Whether a write has found that the value no longer names this process as the sender. */
   isLost = false
 
   private constructor(deps: SentPositionsDependencies, endpoints: Endpoints, version: number) {
@@ -120,16 +126,18 @@ export class SentPositions implements PositionStore {
     return new Map(this.#endpoints)
   }
 
+  /** Updates the progress between requests, and returns the progress that NATS has. `isEnding`: sending stops, so store it now. */
   async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
     this.#endpoints = new Map(endpoints)
     const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
-    // The end of a request is stored at once. After a split, the child reads these positions and sends nothing until they show that the
-    // parent has sent its older samples.
+    // The end of a request is stored at once, because the child of a split sends nothing until the stored positions show that its parent
+    // has sent the older samples.
     const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
     if (isNew || hasEnded || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
     return this.#stored
   }
 
+  /** Stores an endpoint's positions before a request. Resolves with true if the request may be sent; otherwise the caller tries again. */
   async note(key: string, positions: EndpointPositions): Promise<boolean> {
     const { allows, clock } = this.#deps
     if (!(await allows(key).catch(() => false))) return clock.sleep(retryMs).then(() => false)
@@ -137,7 +145,7 @@ export class SentPositions implements PositionStore {
     return this.#store()
   }
 
-  /** Lets another node take over. */
+  /** Lets another node take over at once. The caller must have finished its requests. */
   async release(): Promise<void> {
     this.#owner = 0
     await this.#store()
@@ -182,8 +190,8 @@ export class SentPositions implements PositionStore {
           this.#storedMs = clock.monotonicMs()
           return true
         }
-        // A version conflict is either a takeover, by another node or a newer incarnation of this one,
-        // or an earlier write of this process whose response was lost.
+        // A version conflict is a takeover if the value names another node or a newer incarnation of this one. Otherwise the response to an
+        // earlier write was lost, or NATS has lost the value, and the write is repeated.
         const found = await readSent(value)
         if (found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)) {
           this.isLost = true

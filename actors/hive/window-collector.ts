@@ -24,8 +24,8 @@ export type WindowCollectorDependencies = Readonly<{
 /**
  * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to it; [] if the hive has no samples in
  * this window.
- * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a node still has spooled
- * records.
+ * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a live node still has
+ * spooled records or runs an older release.
  */
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
@@ -61,8 +61,8 @@ export async function collectWindow(
 }
 
 /**
- * By node: the shards to request from it, preferring this node's own replicas. Live nodes without shards are asked too, because a node
- * fails the request while it has spooled records, which may have samples of the window.
+ * Chooses a node for each shard, this one if possible, and returns the shards of each node. All other live nodes get an empty list. They
+ * are asked too, because a node fails the request while it has spooled records, which may have samples of the window.
  */
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
@@ -71,6 +71,7 @@ function sharesOf(membership: WindowCollectorDependencies['membership'], startMs
     if (number === own || (state !== 'left' && membership.isAlive(number))) shares.set(number, [])
   table.rows.forEach(({ ready }, shard) => {
     const node = ready.includes(own) ? own : ready.find((one) => shares.has(one))
+    // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to the new log.
     if (node === undefined || owedUntilMs(membership, shard) > startMs)
       throw new PromhiveError('UNAVAILABLE', `no living node has all samples of shard ${shard}`, { shard })
     shares.get(node)!.push(shard)
