@@ -52,12 +52,12 @@ type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
 /** Nearly all targets are scraped at least this often. */
 const scrapedAgainMs = 60_000
 
-/** How long the start of the local samples is cached; retention changes it. */
+/** How long the start of the local samples is cached; retention changes it. A new listing of the bucket ends this time. */
 const localStartKeptMs = 10_000
 
 export class HistoryQueries {
   readonly #deps: HistoryQueriesDependencies
-  #localStart: Readonly<{ ms: number; askedMs: number }> | null = null
+  #localStart: Readonly<{ ms: number; askedMs: number; listedMs: number | null }> | null = null
 
   constructor(deps: HistoryQueriesDependencies) {
     this.#deps = deps
@@ -172,8 +172,9 @@ export class HistoryQueries {
 
   async #scope(options: BucketOptions | undefined): Promise<ReadScope> {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartKeptMs)
-      this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs }
+    const listedMs = this.#deps.client.status?.listedMs ?? null
+    if (this.#localStart?.listedMs !== listedMs || nowMs - this.#localStart.askedMs > localStartKeptMs)
+      this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs, listedMs }
     return { ownUntilMs: this.#localStart.ms, ...(options?.replicaLabels !== undefined && { replicaLabels: options.replicaLabels }) }
   }
 

@@ -74,7 +74,7 @@ export type SentPositionsDependencies = Readonly<{
   node: NodeId
   epoch: number
   value: VersionedValue
-  /** Stores the bases, which are too large for NATS, on this node's disk. A successor uses its own, or fetches one from a peer. */
+  /** Stores the bases on this node's disk. A successor uses its own, or fetches one from a peer. */
   file: PositionsFile
   clock: Clock
   /**

@@ -4,18 +4,20 @@ import type { Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { largest } from '../base/extremes.ts'
 import type { Logger } from '../base/logger.ts'
-import { labelsKey } from '../model/labels.ts'
+import { labelsKey, printLabels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { readCatalog, writeCatalog } from './catalog-file.ts'
 import { type Catalog, CatalogReader, emptyCatalog } from './catalog.ts'
+import type { TimeRange } from './cover.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
 import { GuardedBucket, type Traffic } from './buckets/guarded.ts'
 import { Maintenance, type HaltedBlocks, type MaintenanceOptions } from './maintenance.ts'
 import { groupsOf, overlaps } from './overview.ts'
+import { uploadedRanges } from './uploaded-ranges.ts'
 import { Uploader } from './uploader.ts'
 import { mergeWindow, type HiveWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
@@ -31,6 +33,8 @@ export type HistoryOptions = Readonly<{
   /** How often the bucket is listed. */
   listEveryMs: number
   identity: HistoryIdentity
+  /** Length of the windows that this server uploads. Default: two hours. */
+  windowMs?: number
   /** In a hive: the name of this node, because several nodes may upload and merge the same samples. */
   node?: string
   /** What this server does to its blocks in the bucket. Default: nothing. */
@@ -58,6 +62,8 @@ export type HistoryStatus = Readonly<{
   problems: readonly string[]
   /** Time up to which this server itself has uploaded samples. */
   uploadedUntilMs: number
+  /** The times for which queries find samples of this server in the bucket. */
+  uploaded: readonly TimeRange[]
   /** The servers with blocks in the bucket, and how this one is identified among them. */
   sources: readonly SourceExtent[]
   identity: HistoryIdentity
@@ -213,6 +219,7 @@ export class History {
       partialBlocks: partial.length,
       problems,
       uploadedUntilMs: this.#uploadedUntilMs(),
+      uploaded: this.#uploadedRanges(),
       sources: this.#reader.extents(),
       identity: this.#identity,
       cachedBytes: this.#files.bytes,
@@ -255,6 +262,13 @@ export class History {
   #uploadedUntilMs(): number {
     const latestMs = this.#deps.clock.nowMs() + futureMsMax
     return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
+  }
+
+  #uploadedRanges(): TimeRange[] {
+    const { windowMs = 2 * 3_600_000 } = this.#options
+    const read = new Set(this.#catalog.blocks)
+    const blocks = this.#ownBlocks().filter((block) => read.has(block))
+    return uploadedRanges(blocks, windowMs, printLabels(this.#identity.externalLabels))
   }
 
   #ownBlocks(): HistoryBlock[] {

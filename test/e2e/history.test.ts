@@ -8,6 +8,7 @@ import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { HistoryWorld, hour } from '../support/buckets/history.ts'
 import { until } from '../support/processes.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome } from '../support/server.ts'
 
 const config = `global: { external_labels: { cluster: eu } }
@@ -109,4 +110,49 @@ it("fills its own gap from its partner's blocks, takes Thanos' parameters, and r
   const strict = { query: 'count(x_total)', 'match[]': 'x_total', time: seconds(10.5), start: seconds(10), partial_response: 'false' }
   for (const path of ['query', 'series', 'labels'])
     await expect(server.api(path, strict)).rejects.toThrow(/^500 unavailable.*chunks.000001 has 0 bytes/)
+})
+
+/** A server whose bucket has four windows from `startMs` on, each with one sample of `x`. */
+async function withUploadedWindows(startMs: number) {
+  const own = new ServerHome({
+    config: 'global: { external_labels: { cluster: eu } }\nstorage: { tsdb: { out_of_order_time_window: 1d } }',
+  })
+  onTestFinished(() => own.remove())
+  const disk = nodeDisk()
+  const directory = join(own.path, 'bucket')
+  for (const path of [directory, own.dataDirectory]) disk.makeDirectory(path)
+  const world = new HistoryWorld(undefined, new DirectoryBucket(disk, directory))
+  const windows = [0, 2, 4, 6].map((hours) => {
+    const minTime = startMs + hours * hour
+    return { rows: [{ labels: { __name__: 'x' }, samples: [[minTime + hour, 1]] }], bounds: { minTime, maxTime: minTime + 2 * hour } }
+  })
+  for (const { rows, bounds } of windows) await world.put(rows, { cluster: 'eu' }, bounds)
+  const start = async () => {
+    const bucketFlag = `--objstore.config={type: FILESYSTEM, config: {directory: '${directory}'}}`
+    const server = await own.start(bucketFlag, '--web.enable-remote-write-receiver', '--history.compact=off')
+    onTestFinished(async () => void (await server.stop()))
+    return server
+  }
+  return { start, keep: (i: number) => writeBlock(disk, own.dataDirectory, windows[i].rows, windows[i].bounds) }
+}
+
+const twoDaysAgo = Math.floor(Date.now() / (2 * hour)) * 2 * hour - 48 * hour
+
+it('reads a window from the bucket if the storage has only late samples of it', async () => {
+  const server = await (await withUploadedWindows(twoDaysAgo)).start()
+  const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
+  for (const hours of [9, 6.5, 12.5]) {
+    const body = compressed(encodeV1([{ labels: [['__name__', 'x']], samples: [[1, twoDaysAgo + hours * hour]] }]))
+    expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body })).status).toBe(204)
+  }
+  await until('the late sample is in a block', async () => (await server.api('status/tsdb/blocks')).blocks.length === 2)
+  expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 13 * hour)).toBe(4 + 3)
+})
+
+it('reads the windows from the bucket that were uploaded after the backup that it was restored from', async () => {
+  const { start, keep } = await withUploadedWindows(twoDaysAgo)
+  keep(0)
+  const server = await start()
+  expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(4)
+  expect(await server.api('series', { 'match[]': 'x', start: String((twoDaysAgo + 4 * hour) / 1000) })).toEqual([{ __name__: 'x' }])
 })

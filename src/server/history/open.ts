@@ -125,6 +125,7 @@ export async function openHistory(
         pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
         listEveryMs,
         identity: identityOf(externalLabels),
+        windowMs: storage.chunkRangeMs,
         maintenance: {
           compacts: flags['history.compact'] as 'auto' | 'on' | 'off',
           retention: retentionOf(settings),
@@ -184,7 +185,7 @@ export async function openHistory(
     queries: new HistoryQueries({
       client,
       clock,
-      localStartMs: () => localStartMs(storage, clock),
+      localStartMs: () => localStartMs(storage, clock, client.status?.uploaded ?? []),
       timeoutMs: flags['query.timeout'],
       downsampling: flags['query.auto-downsampling'],
     }),
