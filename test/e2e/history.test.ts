@@ -7,7 +7,8 @@ import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { HistoryWorld, hour } from '../support/buckets/history.ts'
-import { until } from '../support/processes.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
+import { freePort, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome } from '../support/server.ts'
 
@@ -115,6 +116,7 @@ it("fills its own gap from its partner's blocks, takes Thanos' parameters, and r
 /** A server whose bucket has four windows from `startMs` on, each with one sample of `x`. */
 async function withUploadedWindows(startMs: number) {
   const own = new ServerHome({
+    listen: `127.0.0.1:${await freePort()}`,
     config: 'global: { external_labels: { cluster: eu } }\nstorage: { tsdb: { out_of_order_time_window: 1d } }',
   })
   onTestFinished(() => own.remove())
@@ -127,9 +129,9 @@ async function withUploadedWindows(startMs: number) {
     return { rows: [{ labels: { __name__: 'x' }, samples: [[minTime + hour, 1]] }], bounds: { minTime, maxTime: minTime + 2 * hour } }
   })
   for (const { rows, bounds } of windows) await world.put(rows, { cluster: 'eu' }, bounds)
-  const start = async () => {
+  const start = async (...flags: string[]) => {
     const bucketFlag = `--objstore.config={type: FILESYSTEM, config: {directory: '${directory}'}}`
-    const server = await own.start(bucketFlag, '--web.enable-remote-write-receiver', '--history.compact=off')
+    const server = await own.start(bucketFlag, '--web.enable-remote-write-receiver', '--history.compact=off', ...flags)
     onTestFinished(async () => void (await server.stop()))
     return server
   }
@@ -155,4 +157,14 @@ it('reads the windows from the bucket that were uploaded after the backup that i
   const server = await start()
   expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(4)
   expect(await server.api('series', { 'match[]': 'x', start: String((twoDaysAgo + 4 * hour) / 1000) })).toEqual([{ __name__: 'x' }])
+})
+
+it.skipIf(natsMissing)('a hive that was restored from a backup reads the later windows from the bucket', async () => {
+  const nats = await startNats()
+  onTestFinished(() => nats.close())
+  const { start, keep } = await withUploadedWindows(twoDaysAgo)
+  keep(0)
+  const server = await start(`--cluster.nats=${nats.url}`, '--cluster.shards=4')
+  await until('the hive has settled', async () => (await server.api('cluster')).settled)
+  expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(4)
 })

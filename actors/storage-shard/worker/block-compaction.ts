@@ -164,7 +164,9 @@ export class BlockCompaction {
       yield* writeWholeBlocks(this.#deps.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
       this.#deps.log.info({ directory, written: plan.missing.length, removed: plan.obsolete.length }, 'Windows are written as whole blocks')
     } catch (thrown) {
-      this.#deps.log.error({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
+      // A compaction may have replaced a block since the plan was made. The next plan has the new block
+      const isOutdated = plan.missing.some(({ parts }) => parts.some((part) => !this.#deps.disk.exists(`${dataDirectory}/${part}`)))
+      this.#deps.log[isOutdated ? 'debug' : 'error']({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
     }
   }
 }

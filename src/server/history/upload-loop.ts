@@ -39,7 +39,7 @@ export function startUploadLoop(
       trouble = ''
     } catch (thrown) {
       const why = messageOf(thrown)
-      if (why !== trouble) logger.warn({ err: why }, 'Blocks cannot be uploaded now: they stay here until they are')
+      if (why !== trouble && !closed) logger.warn({ err: why }, 'Blocks cannot be uploaded now: they stay here until they are')
       trouble = why
     }
   }
@@ -49,7 +49,7 @@ export function startUploadLoop(
     try {
       for (let hasMore = isAtWork; hasMore && !closed && clock.monotonicMs() < untilMs;) hasMore = await client.call('compact', null)
     } catch (thrown) {
-      logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')
+      if (!closed) logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')
     }
   }
   let closed = false

@@ -1,0 +1,51 @@
+// Everyday events that interrupt an upload are not logged as faults.
+import { expect, it } from 'vitest'
+import { BlockCompaction } from '../../../actors/storage-shard/worker/block-compaction.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { startUploadLoop } from '../../../src/server/history/upload-loop.ts'
+import { wholeUlid } from '../../../src/tsdb/compact/whole-blocks.ts'
+import { writeBlock } from '../../support/tsdb/blocks.ts'
+
+function recording() {
+  const faults: string[] = []
+  const note = (_, message: string): void => void faults.push(message)
+  return { faults, logger: { ...silentLogger, warn: note, error: note } }
+}
+
+it.each([
+  ['a block that was compacted after the copy was planned', '', 0],
+  ['a block without its index', '/index', 1],
+])('errors for %s', (_, removed, count) => {
+  const { faults, logger } = recording()
+  const disk = simulatedDisk(seededRng(1))
+  for (const directory of ['/data', '/copies']) disk.makeDirectory(directory)
+  const { ulid } = writeBlock(disk, '/data', [{ labels: { __name__: 'x' }, samples: [[1, 1]] }])
+  disk.remove(`/data/${ulid}${removed}`)
+  const jobs = { start: (_, steps) => finishSteps(steps) }
+  const compaction = new BlockCompaction({ disk, jobs, log: logger, setup: { dataDirectory: '/data', blockSegmentBytesMax: 1e6 } })
+  compaction.startWholeBlocks('/copies', { missing: [{ ulid: wholeUlid(0, 10, ''), startMs: 0, endMs: 10, parts: [ulid] }], obsolete: [] })
+  expect(faults).toHaveLength(count)
+})
+
+it.each([
+  ['upload', true, 0],
+  ['upload', false, 1],
+  ['compact', true, 0],
+  ['compact', false, 1],
+])('warnings if the call %s fails, and the server is stopping: %s', async (failing, isStopping, count) => {
+  const { faults, logger } = recording()
+  const clock = simulatedClock()
+  const call = async (name: string) => {
+    if (name !== failing) return false
+    if (isStopping) loop.stop()
+    throw new Error('the thread has ended')
+  }
+  const loop = startUploadLoop({ call }, null, null, { clock, logger })
+  await clock.advance(5_000)
+  loop.stop()
+  expect(faults).toHaveLength(count)
+})
