@@ -55,6 +55,11 @@ export function matching(series: readonly Series[], selector: string): Series[] 
   return series.filter(({ labels }) => matchers.every((matcher) => matcher.matches(labels[matcher.name] ?? '')))
 }
 
+/** Up to 3.14, a quantile that falls on a value is NaN if that value or the next is infinite (test/promql/since-3-15.test). */
+export function isKnownWrong({ text }: Question, wanted: ReadonlyMap<string, readonly string[]>): boolean {
+  return /\bquantile(_over_time)?\b/.test(text) && [...wanted.values()].some((numbers) => numbers.includes('NaN'))
+}
+
 const query = (form: Readonly<Record<string, string>>): Question => ({ text: JSON.stringify(form), request: requests.query(form) })
 const instant = (text: string, timeMs: number): Question => query({ query: text, time: String(timeMs / 1000) })
 const matcher = (name: string, value: string, operator = '='): string => `${name}${operator}${JSON.stringify(value)}`

@@ -7,7 +7,7 @@ import { until } from '../support/processes.ts'
 import { numbersDifference } from '../support/query-responses.ts'
 import type { Server } from '../support/server.ts'
 import { History, hour, minute, stepMs, type Size } from './history.ts'
-import { liveQuestions, matching, Questions, statusQuestion, type Past, type Question } from './questions.ts'
+import { isKnownWrong, liveQuestions, matching, Questions, statusQuestion, type Past, type Question } from './questions.ts'
 import { isVersion3, startReference } from './reference.ts'
 import { post, shapes, type Event, type Programs, type Shape } from './shapes.ts'
 import { rules, targetCount, Targets } from './targets.ts'
@@ -200,8 +200,9 @@ class Twin {
     const deadline = performance.now() + waitMs
     for (const question of questions) {
       const wanted = await question.request(this.#reference.server).catch(() => null)
-      this.outcome[wanted === null ? 'notJudged' : 'judged']++
-      if (wanted === null) continue
+      const isJudged = wanted !== null && !isKnownWrong(question, wanted)
+      this.outcome[isJudged ? 'judged' : 'notJudged']++
+      if (!isJudged) continue
       await this.#each(async (shape) => {
         if (question.localFromMs < shape.localFromMs) return
         let problem = await problemOf(question, wanted, shape.server)
