@@ -88,6 +88,10 @@ export abstract class Shape {
     return this.nodes[this.rng.below(this.nodes.length)].server
   }
 
+  get isUpgraded(): boolean {
+    return this.#launcher === this.#programs.current
+  }
+
   get log(): string {
     return [...this.#retired, ...this.nodes].map((node, i) => `---- process ${i}\n${node.log}`).join('')
   }

@@ -165,7 +165,7 @@ class Twin {
     const { history } = this.#past
     while (history.sentUntilMs + stepMs / 2 <= untilMs)
       for (const body of history.nextStep())
-        await Promise.all([write(this.#reference.server, body), this.#each((shape) => write(shape.server, body))])
+        await Promise.all([write(this.#reference.server, body), this.#each((shape) => write(shape.server, body, !shape.isUpgraded))])
   }
 
   async #apply(events: readonly string[]): Promise<void> {
@@ -226,13 +226,13 @@ async function problemOf({ request, optional }: Question, wanted: Map<string, st
   }
 }
 
-/** Sends a request again after a 503, as a sender does. */
-async function write({ url }: Server, body: Uint8Array): Promise<void> {
+/** Sends a request again after a 503, as a sender does. @param isOldRelease 80019cb rejects some repeated samples as duplicates. */
+async function write({ url }: Server, body: Uint8Array, isOldRelease = false): Promise<void> {
   const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Write-Version': '0.1.0' }
   for (let attempt = 1; ; attempt++) {
     const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
     const text = await response.text()
-    if (response.ok) return
+    if (response.ok || (isOldRelease && attempt > 1 && text.startsWith('duplicate sample'))) return
     if (response.status !== 503 || attempt === 60) throw new Error(`remote write: ${response.status} ${text}`)
     await sleep(500)
   }
