@@ -52,7 +52,7 @@ type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
 /** Nearly all targets are scraped at least this often. */
 const scrapedAgainMs = 60_000
 
-/** How long the start of the local samples is cached; retention changes it. A new listing of the bucket ends this time. */
+/** How long the start of the local samples is cached; retention changes it. Each listing of the bucket clears the cache. */
 const localStartKeptMs = 10_000
 
 export class HistoryQueries {

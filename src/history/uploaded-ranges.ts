@@ -17,7 +17,7 @@ export function uploadedRanges(blocks: readonly HistoryBlock[], windowMs: number
 
 function rangesOf({ minTime, maxTime, sources }: HistoryBlock, windowMs: number, owner: string): TimeRange[] {
   if (sources.length * windowMs >= maxTime - minTime) return [{ startMs: minTime, endMs: maxTime - 1 }]
-  // Only the windows of merged blocks can be told apart. A single source may span any time, for example if it was imported
+  // A long block with one source was imported, so its source names no window
   if (sources.length < 2) return []
   const known = new Set(sources)
   const ranges: TimeRange[] = []

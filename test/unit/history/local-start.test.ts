@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { HistoryQueries } from '../../../actors/history/querying.ts'
 import { sourceNumber } from '../../../src/history/blocks/description.ts'
 import { uploadedRanges } from '../../../src/history/uploaded-ranges.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { completeFromMs, wholeFromMs } from '../../../src/server/history/local-start.ts'
 import { blockHints, newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { blockUlid, derivedUlid, lateBlockUlid } from '../../../src/tsdb/block/ulid.ts'
@@ -87,4 +89,26 @@ describe('with windows of 10 ms and a head from 100 on', () => {
   it('the old head of a shard whose series have ended does not stand in for lost windows', () => {
     expect(completeFromMs(cut(20, 30, 80, 90), 25, bucket(all), 10)).toBe(80)
   })
+})
+
+it.each([
+  [10, [{ startMs: 0, endMs: 9 }]],
+  [11, []],
+])('a block of %i ms with one source counts as uploaded only if it is not longer than a window', (maxTime, ranges) => {
+  expect(uploadedRanges([{ minTime: 0, maxTime, sources: Float64Array.of(1) }], 10, 'eu')).toEqual(ranges)
+})
+
+it('queries determine the start of the local samples again after ten seconds, and after a listing of the bucket', async () => {
+  const clock = simulatedClock()
+  const client = { status: null }
+  let startMs = 1
+  const queries = new HistoryQueries({ client, clock, localStartMs: async () => startMs++ })
+  const known = () => queries.unreadFromMs({})
+  expect(await known()).toBe(1)
+  await clock.advance(10_000)
+  expect(await known()).toBe(1)
+  await clock.advance(1)
+  expect(await known()).toBe(2)
+  client.status = { listedMs: 5, sources: [] }
+  expect([await known(), await known()]).toEqual([3, 3])
 })
