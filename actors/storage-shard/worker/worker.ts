@@ -155,6 +155,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
       schedule.stop()
       open.close()
       blocks.close()
+      chunks.close()
     },
   })
   const hear = (message: ToWorker, isBusy: boolean): void => {

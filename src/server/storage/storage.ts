@@ -113,7 +113,8 @@ const hiveAppliedWaitMs = 5_000
 const hiveForgetMs = 10_000
 const outstandingBytesMax = 256 << 20
 const sliceMs = 8
-const residentBytesMax = 256 << 20
+/** Full chunks of the head that stay in memory. Reading the others from files costs little more. */
+const residentBytesMax = 24 << 20
 
 export async function openStorage(options: StorageOptions, deps: StorageDependencies): Promise<Storage> {
   const { disk, clock, hive } = deps

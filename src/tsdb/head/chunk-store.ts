@@ -1,14 +1,15 @@
 // Full chunks of the head. Their bytes are in segments of 1 MiB: the newest in memory,
-// older ones in files that are read back whole when needed.
+// older ones in files, from which single chunks are read (segment-files.ts).
 //
 //   chunk in a segment, at a multiple of 16   ┌ encoding <u8> │ length, bits 16–23 <u8> │ length <u16 LE> │ data ┐    the CRC is the segment's
 //   table, one entry per full chunk           minTimes f64 │ spans u32 │ places u32 (segment << 16 | offset / 16) │ previous u32 (entry + 1, 0 = none)
 //
-// A segment belongs to one shard, so that a shard can be moved to another node. Its file is  ‹directory›/‹file number, 8 digits›: the bytes of the segment,
-// then their CRC32C <u32 LE>. The file is written once, when the segment is full or a snapshot needs it.
-import { crc32c } from '../../base/crc32c.ts'
+// A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8 digits›.
+// A segment that leaves memory before a snapshot needs it is spilled: written to ‹file›.tmp without a sync, so that appends do not wait for
+// the disk. The log still has its samples. The next snapshot syncs and renames the file.
+import { viewOf } from '../../base/byte-ranges.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { finishSteps, type Steps } from '../../base/steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
 import type { SampleColumns } from '../../model/samples.ts'
@@ -16,9 +17,14 @@ import { chunkEncoding, decodeChunk } from '../chunks/decode.ts'
 import { lookAheadBytes } from '../chunks/xor.ts'
 import { nextCapacity } from './columns.ts'
 import { DecodedChunks } from './decoded-chunks.ts'
+import { readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
 
 const segmentBytesDefault = 1 << 20
 const unit = 16
+const headerBytes = 4
+/** Beyond this number, a read may have to open its file again. */
+export const openFilesMax = 256
+const copiesBytes = 64 << 10
 /** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
 export const chunkSpanMsMax = 0xffffffff
 
@@ -27,20 +33,29 @@ export function chunkWindowMs(blockMs: number): number {
   return blockMs / 2 ** Math.max(0, Math.ceil(Math.log2(blockMs / chunkSpanMsMax)))
 }
 
-interface Segment {
+type Bytes = Readonly<{ bytes: Uint8Array; view: DataView }>
+
+class Segment {
   readonly shard: number
   readonly file: number
-  bytes: Uint8Array | null
-  /** A view of `bytes`, or of those that were here before. */
-  view: DataView | null
-  used: number
+  /** Null if its bytes are only in a file. */
+  memory: Bytes | null = null
+  reader: SegmentReader | null = null
+  /** Null until this process has written its file, or read all of it. */
+  checksums: Uint32Array | null = null
+  used = 0
   /** Number of its chunks that series still refer to. */
-  chunks: number
-  /** Number of its bytes that are in its file. */
-  saved: number
-  touched: number
+  chunks = 0
+  /** Number of its bytes that are durable. */
+  saved = 0
+  isSpilled = false
   /** Its file cannot be read, so its chunks read as empty. */
-  lost: boolean
+  lost = false
+
+  constructor(shard: number, file: number) {
+    this.shard = shard
+    this.file = file
+  }
 }
 
 /** A problem that the store reports: a damaged file, which it has renamed, or a failed write, which it will try again. */
@@ -77,7 +92,14 @@ export class ChunkStore {
   readonly #onProblem: (problem: ChunkStoreProblem) => void
   readonly #decoded = new DecodedChunks(1 << 12)
   #resident = 0
-  #clock = 0
+  /** Full segments that are in memory, and segments with an open file; both oldest first. */
+  readonly #evictable = new Set<Segment>()
+  readonly #reading = new Set<Segment>()
+  /** Where the chunk that `#find` found last begins, and the length of its data. */
+  #at = 0
+  #length = 0
+  /** Unused memory for the results of `data`. */
+  #copies = new Uint8Array(0)
   /** Counts segments with damaged files, and their chunks; then failed writes of full segments. */
   segmentsLost = 0
   chunksLost = 0
@@ -86,7 +108,7 @@ export class ChunkStore {
   constructor(
     disk: Disk,
     directoryOf: (shard: number) => string,
-    residentBytesMax: number,
+    residentBytesMax = Infinity,
     onProblem: (problem: ChunkStoreProblem) => void = () => {},
     segmentBytes = segmentBytesDefault,
   ) {
@@ -116,7 +138,7 @@ export class ChunkStore {
     if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes) index = this.#newSegment(shard, index, size)
     const segment = this.#segments[index]!
     const at = segment.used
-    const out = segment.bytes!
+    const out = segment.memory!.bytes
     out[at] = encoding
     out[at + 1] = bytes.length >>> 16
     out[at + 2] = bytes.length & 0xff
@@ -138,44 +160,69 @@ export class ChunkStore {
     return this.#segments[this.places[entry]! >>> 16]!.lost ? 0 : this.samples[entry]!
   }
 
-  /** True if the chunk's bytes are lost to damage; it then reads as a chunk without samples. Reads the segment if it is not in memory. */
+  /** True if the chunk's bytes are lost to damage; it then reads as a chunk without samples. Reads the chunk if it is not in memory. */
   isLost(entry: number): boolean {
-    return this.#bytes(this.places[entry]! >>> 16) === null
+    return this.#find(entry) === null
   }
 
   encoding(entry: number): number {
-    const place = this.places[entry]!
-    return this.#bytes(place >>> 16)?.[(place & 0xffff) * unit] ?? emptyEncoding
+    return this.#find(entry)?.bytes[this.#at] ?? emptyEncoding
   }
 
-  /** The chunk's data, as a view that is valid until the next call. */
+  /** The chunk's data, which is valid until the next chunk is added. */
   data(entry: number): Uint8Array {
-    const place = this.places[entry]!
-    const bytes = this.#bytes(place >>> 16)
-    if (bytes === null) return emptyChunk
-    const at = (place & 0xffff) * unit
-    return bytes.subarray(at + 4, at + 4 + (bytes[at + 2]! | (bytes[at + 3]! << 8) | (bytes[at + 1]! << 16)))
+    const source = this.#find(entry)
+    if (source === null) return emptyChunk
+    const data = source.bytes.subarray(this.#at + headerBytes, this.#at + headerBytes + this.#length)
+    if (!(source instanceof SegmentReader)) return data
+    // The next read overwrites the reader's bytes. A buffer for each copy would cost more than the read
+    if (this.#copies.length < data.length) this.#copies = new Uint8Array(Math.max(copiesBytes, data.length))
+    const copy = this.#copies.subarray(0, data.length)
+    this.#copies = this.#copies.subarray(data.length)
+    copy.set(data)
+    return copy
   }
 
   /** Appends the samples of a chunk in [startMs, endMs]. */
   read(entry: number, startMs: number, endMs: number, into: SampleColumns): void {
     if (this.#decoded.find(entry, 0, startMs, endMs, into)) return
-    const place = this.places[entry]!
-    const segment = this.#segments[place >>> 16]!
-    const bytes = this.#bytes(place >>> 16)
-    if (bytes === null) return
-    const at = (place & 0xffff) * unit
-    const length = bytes[at + 2]! | (bytes[at + 3]! << 8) | (bytes[at + 1]! << 16)
-    if (bytes[at] !== chunkEncoding.xor || at + 4 + length + lookAheadBytes > bytes.length) {
-      return decodeChunk(bytes[at]!, this.data(entry), startMs, endMs, into)
-    }
-    if (segment.view?.buffer !== bytes.buffer) segment.view = new DataView(bytes.buffer, bytes.byteOffset)
-    this.#decoded.read(entry, bytes, segment.view, at + 4, length, startMs, endMs, into)
+    const source = this.#find(entry)
+    if (source === null) return
+    const { bytes, view } = source
+    const start = this.#at + headerBytes
+    const length = this.#length
+    if (bytes[this.#at] === chunkEncoding.xor && start + length + lookAheadBytes <= bytes.length)
+      this.#decoded.read(entry, bytes, view, start, length, startMs, endMs, into)
+    else decodeChunk(bytes[this.#at]!, bytes.subarray(start, start + length), startMs, endMs, into)
   }
 
   /** To be called now and then: frees what is kept for queries if there are none. */
   trim(): void {
     this.#decoded.trim()
+  }
+
+  /** Closes all files. A later read opens them again. */
+  close(): void {
+    for (const segment of this.#reading) this.#closeReader(segment)
+  }
+
+  /**
+   * Checks the files of a shard, and yields the size of each. Damage is handled as when a query finds it, unless the segment is still in
+   * memory: then the next snapshot writes its file again.
+   */
+  *verify(shard: number): Generator<number> {
+    for (const segment of this.#segments) {
+      if (segment?.shard !== shard || segment.lost || (segment.saved === 0 && !segment.isSpilled)) continue
+      const length = segment.isSpilled ? segment.used : segment.saved
+      try {
+        readSegmentFile(this.#disk, this.#currentPath(segment), length)
+      } catch (thrown) {
+        if (!isDamage(thrown)) throw thrown
+        if (segment.memory === null) this.#lose(segment, thrown.message)
+        else segment.saved = 0
+      }
+      yield length
+    }
   }
 
   maxTime(entry: number): number {
@@ -202,13 +249,13 @@ export class ChunkStore {
     const unsaved: Segment[] = []
     this.#segments.forEach((segment, index) => {
       if (segment === null || segment.shard !== shard || segment.lost) return
-      if (segment.saved < segment.used) unsaved.push(segment)
+      if (segment.saved < segment.used || segment.isSpilled) unsaved.push(segment)
       out.push({ index, file: segment.file, used: segment.used })
     })
     for (const segment of unsaved) {
       yield
-      // Meanwhile the segment may have been written to its file, to free memory
-      if (segment.bytes !== null && segment.saved < segment.used) yield* this.#write(segment, '.snapshot.tmp')
+      if (segment.isSpilled) yield* this.#saveSpilled(segment)
+      else if (segment.memory !== null) yield* this.#saveFromMemory(segment, segment.memory)
     }
     this.#disk.syncDirectory(this.#directoryOf(shard))
     return out
@@ -230,7 +277,8 @@ export class ChunkStore {
   /** Takes over a segment that a snapshot names. Its chunks are then added by `restore`. */
   adopt(shard: number, file: number, used: number): number {
     const index = this.#slot()
-    this.#segments[index] = { shard, file, bytes: null, view: null, used, chunks: 0, saved: used, touched: 0, lost: false }
+    const segment = (this.#segments[index] = new Segment(shard, file))
+    segment.used = segment.saved = used
     this.#nextFile.set(shard, Math.max(this.#nextFile.get(shard) ?? 0, file + 1))
     return index
   }
@@ -311,13 +359,15 @@ export class ChunkStore {
    * unfinished files are removed at once.
    */
   sweep(shard: number): void {
-    const owned = new Set(this.#segments.flatMap((s) => (s !== null && s.shard === shard ? [fileName(s.file)] : [])))
+    const owned = new Set(
+      this.#segments.flatMap((segment) => (segment?.shard === shard ? [this.#path(segment), this.#currentPath(segment)] : [])),
+    )
     const directory = this.#directoryOf(shard)
     for (const name of this.#disk.list(directory)) {
       const path = `${directory}/${name}`
-      if (name.endsWith('.tmp')) this.#disk.remove(path)
+      if (name.endsWith('.tmp') && !owned.has(path)) this.#disk.remove(path)
       if (!/^\d{8}$/.test(name)) continue
-      if (!owned.has(name)) this.#doomed.push({ shard, path, snapshots: 0 })
+      if (!owned.has(path)) this.#doomed.push({ shard, path, snapshots: 0 })
       this.#nextFile.set(shard, Math.max(this.#nextFile.get(shard) ?? 0, Number(name) + 1))
     }
   }
@@ -333,7 +383,8 @@ export class ChunkStore {
   }
 
   get residentBytes(): number {
-    return this.#resident + this.places.length * 22
+    const checksums = this.#segments.reduce((sum, segment) => sum + (segment?.checksums?.byteLength ?? 0), 0)
+    return this.#resident + checksums + this.places.length * 22
   }
 
   /** Size of all chunks, in memory and in files. */
@@ -353,41 +404,65 @@ export class ChunkStore {
       throw new PromhiveError('STORAGE_FULL', `cannot keep another chunk: ${index} segments of ${this.#segmentBytes} bytes are in use`)
     const file = this.#nextFile.get(shard) ?? 0
     this.#nextFile.set(shard, file + 1)
-    this.#segments[index] = {
-      shard,
-      file,
-      bytes: new Uint8Array(Math.max(this.#segmentBytes, need)),
-      view: null,
-      used: 0,
-      chunks: 0,
-      saved: 0,
-      touched: ++this.#clock,
-      lost: false,
-    }
-    this.#resident += Math.max(this.#segmentBytes, need)
+    const segment = (this.#segments[index] = new Segment(shard, file))
     this.#open.set(shard, index)
-    if (before !== undefined && this.#segments[before]!.chunks === 0) this.#drop(before)
-    this.#evict()
+    if (before !== undefined) {
+      if (this.#segments[before]!.chunks === 0) this.#drop(before)
+      else this.#evictable.add(this.#segments[before]!)
+    }
+    const size = Math.max(this.#segmentBytes, need)
+    const freed = this.#makeRoom(size)
+    this.#keep(segment, freed?.length === size ? freed.fill(0) : new Uint8Array(size))
     return index
   }
 
-  /** The bytes of a segment; null if its file is damaged. */
-  #bytes(index: number): Uint8Array | null {
-    const segment = this.#segments[index]!
-    segment.touched = ++this.#clock
-    if (segment.bytes !== null) return segment.bytes
+  #keep(segment: Segment, bytes: Uint8Array): Bytes {
+    this.#resident += bytes.length
+    return (segment.memory = { bytes, view: viewOf(bytes) })
+  }
+
+  /** The bytes that hold a chunk, from `#at` on; null if its file is damaged. */
+  #find(entry: number): Bytes | null {
+    const place = this.places[entry]!
+    const segment = this.#segments[place >>> 16]!
     if (segment.lost) return null
+    const offset = (place & 0xffff) * unit
     try {
-      segment.bytes = this.#read(segment)
+      const source = segment.memory ?? segment.reader ?? this.#openFile(segment)
+      const { reader } = segment
+      const at = reader === null ? offset : reader.load(offset, headerBytes)
+      const { bytes } = source
+      this.#length = bytes[at + 2]! | (bytes[at + 3]! << 8) | (bytes[at + 1]! << 16)
+      this.#at = reader === null ? offset : reader.load(offset, headerBytes + this.#length)
+      return source
     } catch (thrown) {
-      // Damage is permanent. Other read errors may pass, so they do not make the segment lost
-      if (!(thrown instanceof PromhiveError) || (thrown.code !== 'STORAGE_CORRUPT' && thrown.code !== 'NOT_FOUND')) throw thrown
+      if (!isDamage(thrown)) throw thrown
       this.#lose(segment, thrown.message)
       return null
     }
-    this.#resident += segment.bytes.length
-    this.#evict(index)
-    return segment.bytes
+  }
+
+  /** A file of an earlier process is read whole once, for its checksums, and stays in memory if there is room. */
+  #openFile(segment: Segment): Bytes {
+    const path = this.#currentPath(segment)
+    if (segment.checksums === null) {
+      const { bytes, checksums } = readSegmentFile(this.#disk, path, segment.used)
+      segment.checksums = checksums
+      if (this.#resident + bytes.length <= this.#residentBytesMax) {
+        this.#evictable.add(segment)
+        return this.#keep(segment, bytes)
+      }
+    }
+    if (this.#reading.size >= openFilesMax) this.#closeReader(this.#reading.values().next().value!)
+    segment.reader = new SegmentReader(this.#disk.open(path, 'read'), segment.used, segment.checksums)
+    this.#reading.add(segment)
+    return segment.reader
+  }
+
+  #closeReader(segment: Segment): void {
+    this.#reading.delete(segment)
+    segment.reader?.close()
+    segment.reader = null
   }
 
   /** Renames the damaged file of a segment, and reports it. */
@@ -395,7 +470,9 @@ export class ChunkStore {
     segment.lost = true
     this.segmentsLost++
     this.chunksLost += segment.chunks
-    const path = this.#path(segment)
+    this.#closeReader(segment)
+    const path = this.#currentPath(segment)
+    segment.isSpilled = false
     try {
       if (this.#disk.exists(path)) this.#disk.rename(path, `${this.#directoryOf(segment.shard)}/${damagedPrefix}${fileName(segment.file)}`)
     } catch {
@@ -408,75 +485,110 @@ export class ChunkStore {
     return `${this.#directoryOf(segment.shard)}/${fileName(segment.file)}`
   }
 
-  *#write(segment: Segment, temporary: string): Steps {
+  /** The file that has all bytes of a segment that is not in memory. */
+  #currentPath(segment: Segment): string {
+    return this.#path(segment) + (segment.isSpilled ? '.tmp' : '')
+  }
+
+  *#saveFromMemory(segment: Segment, { bytes }: Bytes): Steps {
     const { used } = segment
-    const out = new Uint8Array(used + 4)
-    out.set(segment.bytes!.subarray(0, used))
-    new DataView(out.buffer).setUint32(used, crc32c(out, 0, used), true)
     const path = this.#path(segment)
     this.#disk.makeDirectory(this.#directoryOf(segment.shard))
     // A snapshot may name a shorter, earlier state of this file.
     // So the new state is written to another file, and replaces it only when it is durable
-    const file = this.#disk.open(path + temporary, 'create')
+    const file = this.#disk.open(`${path}.snapshot.tmp`, 'create')
     try {
-      file.write(out, 0)
+      segment.checksums = writeSegmentFile(file, bytes, used)
       if ((yield () => file.sync()) !== true) file.syncNow()
     } finally {
       file.close()
     }
-    if (segment.saved >= used) return this.#disk.remove(path + temporary)
-    this.#disk.rename(path + temporary, path)
+    this.#disk.rename(file.path, path)
     segment.saved = used
   }
 
-  #read(segment: Segment): Uint8Array {
-    const path = this.#path(segment)
-    const bytes = this.#disk.read(path)
-    const at = bytes.length - 4
-    if (at < segment.used) {
-      throw new PromhiveError('STORAGE_CORRUPT', `cannot read head chunks ${path}: ${bytes.length} bytes, expected ${segment.used + 4}`)
+  *#saveSpilled(segment: Segment): Steps {
+    const file = this.#disk.open(this.#currentPath(segment), 'append')
+    try {
+      if ((yield () => file.sync()) !== true) file.syncNow()
+    } catch (thrown) {
+      // A second sync could succeed without having written anything, so the file must be written again
+      this.#closeReader(segment)
+      this.#keep(segment, readSegmentFile(this.#disk, file.path, segment.used).bytes)
+      this.#evictable.add(segment)
+      this.#removeSpilled(segment)
+      throw thrown
+    } finally {
+      file.close()
     }
-    const stored = new DataView(bytes.buffer, bytes.byteOffset).getUint32(at, true)
-    if (stored !== crc32c(bytes, 0, at))
-      throw new PromhiveError('STORAGE_CORRUPT', `cannot read head chunks ${path}: checksum does not match`)
-    const whole = new Uint8Array(Math.max(this.#segmentBytes, segment.used))
-    whole.set(bytes.subarray(0, segment.used))
-    return whole
+    if (segment.lost) return
+    this.#closeReader(segment)
+    this.#disk.rename(file.path, this.#path(segment))
+    segment.isSpilled = false
+    segment.saved = segment.used
+  }
+
+  #spill(segment: Segment, bytes: Uint8Array): void {
+    this.#disk.makeDirectory(this.#directoryOf(segment.shard))
+    const file = this.#disk.open(`${this.#path(segment)}.tmp`, 'create')
+    try {
+      segment.checksums = writeSegmentFile(file, bytes, segment.used)
+    } finally {
+      file.close()
+    }
+    segment.isSpilled = true
+  }
+
+  #removeSpilled(segment: Segment): void {
+    segment.isSpilled = false
+    try {
+      this.#disk.remove(`${this.#path(segment)}.tmp`)
+    } catch {
+      // The next start removes it
+    }
   }
 
   #drop(index: number): void {
     const segment = this.#segments[index]!
-    if (segment.bytes !== null) this.#resident -= segment.bytes.length
+    this.#freeMemory(segment)
+    this.#closeReader(segment)
+    if (segment.isSpilled) this.#removeSpilled(segment)
     // A snapshot on disk may still name the file
     if (segment.saved > 0) this.#doomed.push({ shard: segment.shard, path: this.#path(segment), snapshots: 0 })
     this.#segments[index] = null
   }
 
-  /** Writes the full segments that were unused for longest to their files, until the memory limit is kept. */
-  #evict(keep = -1): void {
-    while (this.#resident > this.#residentBytesMax) {
-      let oldest = -1
-      this.#segments.forEach((segment, index) => {
-        if (segment === null || segment.bytes === null || index === keep || this.#open.get(segment.shard) === index) return
-        if (oldest === -1 || segment.touched < this.#segments[oldest]!.touched) oldest = index
-      })
-      if (oldest === -1) return
-      const segment = this.#segments[oldest]!
-      if (segment.saved < segment.used) {
-        try {
-          finishSteps(this.#write(segment, '.tmp'))
-        } catch (thrown) {
-          // A full disk must not stop the head: it exceeds the memory limit until there is room
-          this.failedWrites++
-          this.#onProblem({ shard: segment.shard, path: this.#path(segment), chunks: 0, why: messageOf(thrown) })
-          return
-        }
-      }
-      this.#resident -= segment.bytes!.length
-      segment.bytes = null
-      segment.view = null
-    }
+  #freeMemory(segment: Segment): void {
+    this.#resident -= segment.memory?.bytes.length ?? 0
+    this.#evictable.delete(segment)
+    segment.memory = null
   }
+
+  /** Evicts the oldest full segments until `size` more bytes fit. Returns the memory of the last one, to be used again. */
+  #makeRoom(size: number): Uint8Array | null {
+    let freed: Uint8Array | null = null
+    for (const segment of this.#evictable) {
+      if (this.#resident + size <= this.#residentBytesMax) break
+      const { bytes } = segment.memory!
+      try {
+        if (segment.saved < segment.used) this.#spill(segment, bytes)
+      } catch (thrown) {
+        // A full disk must not stop the head: it exceeds the memory limit until there is room
+        this.#removeSpilled(segment)
+        this.failedWrites++
+        this.#onProblem({ shard: segment.shard, path: this.#path(segment), chunks: 0, why: messageOf(thrown) })
+        break
+      }
+      this.#freeMemory(segment)
+      freed = bytes
+    }
+    return freed
+  }
+}
+
+/** Damage is permanent. Other read errors may pass, so they do not make a segment lost. */
+function isDamage(thrown: unknown): thrown is PromhiveError {
+  return thrown instanceof PromhiveError && (thrown.code === 'STORAGE_CORRUPT' || thrown.code === 'NOT_FOUND')
 }
 
 function fileName(file: number): string {

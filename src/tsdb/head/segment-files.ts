@@ -1,0 +1,101 @@
+// The files of the head's chunk segments (chunk-store.ts), and reads of single chunks from them.
+//
+//   file   ┌ bytes of the segment │ their CRC32C <u32 LE> ┐
+//
+// The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every 256 bytes is kept in
+// memory: any range can be checked by continuing from the value before it. Nothing else is cached, because a block cut reads more chunks
+// than any cache holds, and the operating system caches the files anyway.
+import { crc32cOfView } from '../../base/crc32c.ts'
+import { viewOf } from '../../base/byte-ranges.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Disk, DiskFile } from '../../ports/disk.ts'
+import { lookAheadBytes } from '../chunks/xor.ts'
+
+const checkedBytes = 256
+/** Reading this much takes hardly longer than reading one chunk, and often fetches the chunks of the next series too. */
+const readBytes = 4 << 10
+
+/** Entry `i` is the CRC of the first `i × checkedBytes` bytes; the last one is that of all `length` bytes. */
+function runningChecksums(bytes: Uint8Array, length: number): Uint32Array {
+  const view = viewOf(bytes)
+  const sums = new Uint32Array(Math.ceil(length / checkedBytes) + 1)
+  for (let i = 1; i < sums.length; i++)
+    sums[i] = crc32cOfView(view, (i - 1) * checkedBytes, Math.min(length, i * checkedBytes), sums[i - 1])
+  return sums
+}
+
+/** Writes the first `length` bytes, without syncing them. Returns their running checksums. */
+export function writeSegmentFile(file: DiskFile, bytes: Uint8Array, length: number): Uint32Array {
+  const sums = runningChecksums(bytes, length)
+  const trailer = new Uint8Array(4)
+  viewOf(trailer).setUint32(0, sums.at(-1)!, true)
+  file.write(bytes.subarray(0, length), 0)
+  file.write(trailer, length)
+  return sums
+}
+
+/**
+ * Reads and checks a whole file. Throws STORAGE_CORRUPT, NOT_FOUND.
+ * @param length the bytes that the caller needs. The file has more if it was written again for a later snapshot.
+ */
+export function readSegmentFile(disk: Disk, path: string, length: number): Readonly<{ bytes: Uint8Array; checksums: Uint32Array }> {
+  const bytes = disk.read(path)
+  const end = bytes.length - 4
+  if (end < length) throw damaged(path, `${bytes.length} bytes, expected ${length + 4}`)
+  const checksums = runningChecksums(bytes, length)
+  const view = viewOf(bytes)
+  if (view.getUint32(end, true) !== crc32cOfView(view, length, end, checksums.at(-1))) throw damaged(path, 'checksum does not match')
+  return { bytes, checksums }
+}
+
+/** An open file, with the part that was read last. */
+export class SegmentReader {
+  bytes = new Uint8Array(readBytes + lookAheadBytes)
+  view = viewOf(this.bytes)
+  readonly #file: DiskFile
+  readonly #length: number
+  readonly #checksums: Uint32Array
+  /** `bytes` has [#start, #end) of the file, of which [#checkedStart, #checkedEnd) has been checked. */
+  #start = 0
+  #end = 0
+  #checkedStart = 0
+  #checkedEnd = 0
+
+  constructor(file: DiskFile, length: number, checksums: Uint32Array) {
+    this.#file = file
+    this.#length = length
+    this.#checksums = checksums
+  }
+
+  /** Makes a range of the file available in `bytes` until the next call, and returns its index there. Throws STORAGE_CORRUPT. */
+  load(offset: number, length: number): number {
+    if (offset >= this.#checkedStart && offset + length <= this.#checkedEnd) return offset - this.#start
+    if (offset + length > this.#length) throw damaged(this.#file.path, `no chunk begins at ${offset}`)
+    const last = Math.ceil((offset + length) / checkedBytes)
+    const start = offset - (offset % checkedBytes)
+    const end = Math.min(this.#length, last * checkedBytes)
+    if (start < this.#start || end > this.#end) this.#fill(start, end)
+    if (start < this.#checkedStart || start > this.#checkedEnd) this.#checkedStart = this.#checkedEnd = start
+    const before = this.#checksums[this.#checkedEnd / checkedBytes]
+    if (crc32cOfView(this.view, this.#checkedEnd - this.#start, end - this.#start, before) !== this.#checksums[last])
+      throw damaged(this.#file.path, 'checksum does not match')
+    this.#checkedEnd = end
+    return offset - this.#start
+  }
+
+  close(): void {
+    this.#file.close()
+  }
+
+  #fill(start: number, end: number): void {
+    const capacity = Math.max(readBytes, end - start)
+    if (capacity + lookAheadBytes !== this.bytes.length) this.view = viewOf((this.bytes = new Uint8Array(capacity + lookAheadBytes)))
+    this.#start = this.#end = this.#checkedStart = this.#checkedEnd = start
+    this.#end += this.#file.read(this.bytes, start)
+    if (this.#end < end) throw damaged(this.#file.path, `the file ends after ${this.#end} bytes`)
+  }
+}
+
+function damaged(path: string, why: string): PromhiveError {
+  return new PromhiveError('STORAGE_CORRUPT', `cannot read head chunks ${path}: ${why}`)
+}
