@@ -66,6 +66,9 @@ class Life {
   readonly given = shards.map(() => 0)
   /** Snapshots that were of an earlier state than that of their shard when they were written. */
   overtaken = 0
+  /** Messages that the worker finds when a request pauses. */
+  readonly queued: ToWorker[] = []
+  responses = 0
   readonly #disk: SimulatedDisk
   #toWorker: (message: unknown) => void = () => {}
   #answer: unknown = null
@@ -76,7 +79,7 @@ class Life {
     const port: WorkerPort = {
       send: (message) => this.#heard(message as FromWorker),
       onMessage: (handler) => void (this.#toWorker = handler),
-      take: () => undefined,
+      take: () => this.queued.shift(),
     }
     const setup: WorkerSetup = {
       ...smallWorld,
@@ -93,6 +96,7 @@ class Life {
   }
 
   #heard(message: FromWorker): void {
+    if (message.kind === 'answer' || message.kind === 'failure') this.responses++
     if (message.kind === 'opened') this.applied[message.shard] = message.applied
     else if (message.kind === 'answer') this.#answer = message.body
     else if (message.kind === 'snapshot') {
@@ -172,3 +176,16 @@ it.each(variants([1, 2, 3, 4, 5, 6, 7, 8]))(
     expect(overtaken).toBeGreaterThan(3)
   },
 )
+
+it('ends instead of answering if a shard fails to open while a query pauses', async () => {
+  const disk = simulatedDisk(seededRng(1))
+  const life = new Life(disk, baseMs)
+  const list = disk.list.bind(disk)
+  disk.list = (path) => (path === '/data' ? [disk.stat('/missing')] : list(path))
+  life.tell({ kind: 'records', records: records(seededRng(1), 4) })
+  life.queued.push({ kind: 'adopt', shard: 2, modulus: 4 })
+  for (const id of [1, 2]) life.tell({ kind: 'request', id, slot: 0, op: 'chunks', body: { ...everything, bytesMax: 0 }, shards: null })
+  expect(life.queued).toEqual([])
+  expect(life.responses).toBe(0)
+  await expect(life.clock.advance(1)).rejects.toThrow('/missing')
+})

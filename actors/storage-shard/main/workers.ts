@@ -163,7 +163,8 @@ export class StorageWorkers {
       } satisfies WorkerSetup,
       (why) => this.#exited(running, why),
     )
-    if (this.#stopping) return worker.end()
+    // If shards were added or dropped meanwhile, the worker has loaded the wrong ones, and must start again.
+    if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end()
     running.worker = worker
     worker.onMessage((message) => {
       noteWork('storage answer', (message as FromWorker).kind)

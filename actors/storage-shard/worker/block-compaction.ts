@@ -16,6 +16,7 @@ import { overlap } from './block-owners.ts'
 import { hashFilterOf, passes } from './foreign-blocks.ts'
 import { waitingForUpload } from './uploaded-blocks.ts'
 import type { WorkerBlocks } from './blocks.ts'
+import type { Shard } from './shard.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
 
@@ -38,6 +39,8 @@ export type BlockCompactionDependencies = Readonly<{
 export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
   options: BlockOptions
+  /** Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be repeated. */
+  readonly unsavedSplits = new WeakSet<Shard>()
 
   constructor(deps: BlockCompactionDependencies) {
     this.#deps = deps
@@ -66,7 +69,7 @@ export class BlockCompaction {
     const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
     const metas = this.#deps.blocks.inOrder().flatMap(({ meta }) => (isWaiting(meta) ? [] : [meta]))
     const { blocks } = this.#deps
-    const wide = metas.find(({ ulid, compaction }) => !compaction.failed && blocks.ownerOfWide(blocks.get(ulid)!) !== null)
+    const wide = metas.find(({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined)
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
     for (const group of blockGroups(metas)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
@@ -114,10 +117,10 @@ export class BlockCompaction {
     }
   }
 
-  /** Undefined unless the block is wide. All blocks of a plan have the same shard and generation. */
+  /** Undefined unless the block is wide and may be narrowed. All blocks of a plan have the same shard and generation. */
   #filterFor(block: BlockReader): SeriesFilter | undefined {
     const owner = this.#deps.blocks.ownerOfWide(block)
-    if (owner === null) return undefined
+    if (owner === null || this.unsavedSplits.has(owner)) return undefined
     const filter = hashFilterOf([owner], this.#deps.setup.shardsTotal)
     return { shard: { shard: owner.id, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
   }

@@ -3,11 +3,11 @@
 import type { Logger } from '../../../src/base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { messageOf } from '../../../src/base/errors.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
-import { blockNames, deleteBlock, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
+import { deleteBlock, setAsideBlock, visitBlocks } from '../../../src/tsdb/block/directory.ts'
 import { encodeMeta, readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
@@ -108,6 +108,12 @@ export class WorkerBlocks {
     return [...this.#blocks.values(), ...this.#foreign.blocks()]
   }
 
+  /** Like `all`, for callers that use the blocks' paths: a foreign block stays open here after another worker has replaced it. */
+  onDisk(): BlockReader[] {
+    if (this.#foreign.blocks().some(({ path }) => !this.#disk.exists(path))) this.reload()
+    return this.all()
+  }
+
   /** The blocks in the order in which queries merge them. @param shards 1 for each shard that is read; null: all. */
   parts(shards: Uint8Array | null = null): readonly SeriesPart[] {
     this.#parts ??= this.all()
@@ -157,7 +163,7 @@ export class WorkerBlocks {
 
   /** Hard-links the files of a shard's blocks and of all foreign blocks. Returns them with their sizes. */
   linkTo(shard: number, directory: string): CopiedFile[] {
-    const others = this.all().filter(({ meta }) => isForeign(meta))
+    const others = this.onDisk().filter(({ meta }) => isForeign(meta))
     return linkBlocks(this.#disk, new Set([...this.of(shard), ...others]), directory)
   }
 
@@ -271,9 +277,8 @@ export class WorkerBlocks {
   /** Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains or loses a shard. */
   reload(): void {
     this.#metrics.reloads++
-    const present = new Set(blockNames(this.#disk, this.#setup.dataDirectory))
+    const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
-    for (const ulid of present) if (!this.#blocks.has(ulid)) this.add(ulid)
     for (const ulid of this.#broken.keys()) if (!present.has(ulid)) this.#broken.delete(ulid)
     // a crash may have left the sources of a compaction next to its result
     const parents = new Set([...this.#blocks.values()].flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
@@ -317,7 +322,8 @@ export class WorkerBlocks {
       this.#broken.delete(ulid)
     } catch (thrown) {
       const why = messageOf(thrown)
-      if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#disk.exists(path)) return
+      // another worker has deleted it
+      if (!this.#disk.exists(path)) return
       this.#metrics.reloadFailures++
       if (this.#broken.get(ulid) !== why) this.#log.error({ block: ulid, err: why }, 'cannot open a block: it is left alone and not served')
       this.#broken.set(ulid, why)

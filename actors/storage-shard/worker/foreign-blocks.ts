@@ -54,7 +54,7 @@ export class ForeignBlocks {
       this.#open.set(ulid, { block, deleted })
       return true
     } catch (thrown) {
-      log.warn({ block: ulid, err: messageOf(thrown) }, 'a block of another program cannot be read now')
+      if (disk.exists(path)) log.warn({ block: ulid, err: messageOf(thrown) }, 'a block of another program cannot be read now')
       return false
     }
   }

@@ -225,7 +225,7 @@ export class HeadCuts {
       shards,
       segmentBytesMax,
       writeHeads: (heads, directory) => this.#cut.whole(heads, directory),
-      blocks: () => this.#deps.blocks.all(),
+      blocks: () => this.#deps.blocks.onDisk(),
     })
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write a window: the storage is closing')
     return this.#deps.jobs.promised(`window ${window.directory}`, closing, steps, false)

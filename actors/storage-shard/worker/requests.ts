@@ -264,7 +264,11 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     },
     save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
     split: (request) => ({ body: split(state, request) }),
-    saveSplit: ({ shard }) => ({ body: saveNow(state, shards.get(shard)!) }),
+    saveSplit({ shard }) {
+      const isSaved = saveNow(state, shards.get(shard)!)
+      if (isSaved) compaction.unsavedSplits.delete(shards.get(shard)!)
+      return { body: isSaved }
+    },
     announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
     maintain: () => {
       state.pages.trim()
@@ -323,6 +327,7 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
   // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
   const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
   if (hasChild) linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own }, child)
+  state.compaction.unsavedSplits.add(shard)
   narrowShard(shard, modulus)
   hinted.narrow(shard)
   return hasChild

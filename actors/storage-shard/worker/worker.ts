@@ -41,7 +41,10 @@ import { QueriedMetrics } from './queried-metrics.ts'
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
   const { disk, clock, random } = ports
   const { dataDirectory } = setup
-  const send = (message: FromWorker, transfer?: readonly ArrayBuffer[]): void => port.send(message, transfer)
+  let hasFailed = false
+  const send = (message: FromWorker, transfer?: readonly ArrayBuffer[]): void => {
+    if (!hasFailed) port.send(message, transfer)
+  }
   const log = workerLogger(send, { worker: setup.worker })
   const head = openHead(setup, ports, log)
   const { chunks } = head
@@ -147,7 +150,11 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     damagedFiles: state.damagedFiles,
     memory: state.queryMemory,
     takeMessages: () => {
-      for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)
+      try {
+        for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)
+      } catch (thrown) {
+        fail(thrown)
+      }
     },
     close: () => {
       jobs.stop()
@@ -158,7 +165,21 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
       chunks.close()
     },
   })
+  /**
+   * Ends the worker after a message was only partly handled, which may leave a shard without its blocks or without part of a record. The
+   * exception alone would not end it, because the paused request further up the call stack catches it.
+   */
+  const fail = (thrown: unknown): never => {
+    hasFailed = true
+    jobs.stop()
+    schedule.stop()
+    clock.after(0, () => {
+      throw thrown
+    })
+    throw thrown
+  }
   const hear = (message: ToWorker, isBusy: boolean): void => {
+    if (hasFailed) return
     if (message.kind === 'records') head.views.advance()
     queryPool.setHeadBytes(setup.worker, headBytes(head))
     if (message.kind === 'request') dispatcher.take(message, isBusy)

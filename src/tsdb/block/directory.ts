@@ -17,9 +17,37 @@ export type OpenedBlocks = Readonly<{
   broken: { ulid: string; error: PromhiveError }[]
 }>
 
+/**
+ * Calls `visit` once for each block of a directory that other threads may change, and returns the names of those that exist in the end.
+ * A compaction may replace a block after it was listed, so the directory is listed until it has no changes: `visit` may find a block
+ * missing, but is then called for its replacement.
+ */
+export function visitBlocks(disk: Disk, directory: string, visit: (ulid: string) => void): string[] {
+  const isBlock = new Map<string, boolean>()
+  for (let previous: string[] = []; ;) {
+    const names = disk.list(directory).filter(isUlid)
+    if (names.join() === previous.join()) return names.filter((name) => isBlock.get(name))
+    previous = names
+    for (const name of names) {
+      if (isBlock.get(name) === true) continue
+      isBlock.set(name, isDirectory(disk, `${directory}/${name}`))
+      if (isBlock.get(name) === true) visit(name)
+    }
+  }
+}
+
+function isDirectory(disk: Disk, path: string): boolean {
+  try {
+    return disk.stat(path).isDirectory
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return false
+    throw thrown
+  }
+}
+
 /** Names of the blocks in a directory. */
 export function blockNames(disk: Disk, directory: string): string[] {
-  return disk.list(directory).filter((name) => isUlid(name) && disk.stat(`${directory}/${name}`).isDirectory)
+  return visitBlocks(disk, directory, () => {})
 }
 
 /** Opens new blocks, and closes removed ones. A damaged block does not affect the others. */
@@ -118,14 +146,14 @@ export function makeForeign(disk: Disk, directory: string, salt = (): string => 
   disk.syncDirectory(directory)
 }
 
-/** Copies a block by hard links to its files, for snapshots. */
+/** Copies a block by hard links to its files, for snapshots. Throws NOT_FOUND if another thread deletes it meanwhile. */
 export function linkBlock(disk: Disk, from: string, to: string): void {
   disk.makeDirectory(`${to}/chunks`)
   for (const name of disk.list(`${from}/chunks`)) disk.link(`${from}/chunks/${name}`, `${to}/chunks/${name}`)
-  for (const name of ['index', 'meta.json', 'tombstones']) {
-    // meta.json and tombstones are always replaced and never changed in place, so a linked file keeps its present content
-    if (disk.exists(`${from}/${name}`)) disk.link(`${from}/${name}`, `${to}/${name}`)
-  }
+  // meta.json and tombstones are always replaced and never changed in place, so a linked file keeps its present content
+  if (disk.exists(`${from}/tombstones`)) disk.link(`${from}/tombstones`, `${to}/tombstones`)
+  // The required files come last, because a deleted block looks like one without chunks and tombstones
+  for (const name of ['index', 'meta.json']) disk.link(`${from}/${name}`, `${to}/${name}`)
   disk.syncDirectory(`${to}/chunks`)
   disk.syncDirectory(to)
 }

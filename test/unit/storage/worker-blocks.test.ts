@@ -6,6 +6,7 @@ import { BlockMetrics } from '../../../actors/storage-shard/worker/block-metrics
 import { WorkerBlocks } from '../../../actors/storage-shard/worker/blocks.ts'
 import { WorkerJobs } from '../../../actors/storage-shard/worker/jobs.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { deleteBlock, linkBlock } from '../../../src/tsdb/block/directory.ts'
 import { newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
@@ -183,4 +184,44 @@ it('goes on cleaning tombstones when retention deletes a block that is being mer
   blocks.drop([ulidOf('w0')], 'time')
   await clock.advance(100)
   expect([await cleaned, served()]).toEqual([undefined, ['w1', 'w2']])
+})
+
+/** Runs `work`, and `other` before its disk operation number `at`, as another thread might. Returns whether there were so many. */
+function interleave(disk, at, work, other) {
+  const names = ['list', 'stat', 'exists', 'read', 'open', 'link']
+  let count = 0
+  for (const name of names)
+    disk[name] = (...given) => {
+      if (count++ === at) other()
+      return MemoryDisk.prototype[name].apply(disk, given)
+    }
+  work()
+  for (const name of names) delete disk[name]
+  return count > at
+}
+
+it.each([
+  ['a block of its own', 0, 1],
+  ['a foreign block', 1, null],
+])('loses no series when another worker replaces %s at any moment of a reload', (_, number, shard) => {
+  for (const isKnown of [false, true])
+    for (let at = 0, isReached = true; isReached; at++) {
+      const { blocks, disk, write, read, lines } = worker([number], [['own', number]], number)
+      write('foreign', shard)
+      if (isKnown) blocks.reload()
+      const replace = () => {
+        writeBlock(disk, '/data', [{ labels: { __name__: 'foreign', job: 'a' }, samples: [[0, 1]] }], { shard: shard && of(shard) })
+        deleteBlock(disk, '/data', ulidOf('foreign'))
+      }
+      isReached = interleave(disk, at, () => blocks.reload(), replace)
+      expect([read(), lines], `operation ${at}`).toEqual([shard === null ? ['foreign', 'own'] : ['own'], []])
+    }
+})
+
+it('links the replacement of a foreign block that another worker has deleted, and never an empty block', () => {
+  const { blocks, disk, write } = worker([1], [['old', null]], 1)
+  write('new', null)
+  deleteBlock(disk, '/data', ulidOf('old'))
+  expect(new Set(blocks.linkTo(1, '/copy').map(({ name }) => name.split('/')[1]))).toEqual(new Set([ulidOf('new')]))
+  expect(() => linkBlock(disk, `/data/${ulidOf('old')}`, '/other')).toThrow(/index/)
 })
