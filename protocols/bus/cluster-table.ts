@@ -19,7 +19,7 @@ export const tableFormat = 3
 const needs = '0.2.0'
 
 /** Formats of the log's records, and of requests, that some releases cannot apply. */
-export const recordFormats = { replicaTags: 2, splits: 2, leafOperations: 2, targetCounts: 2, newest: 2 } as const
+export const recordFormats = { replicaTags: 2, splits: 2, leafOperations: 2, targetCounts: 2, newest: 3 } as const
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
