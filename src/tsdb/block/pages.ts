@@ -5,6 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'
 import { ReadBuffers } from './read-buffers.ts'
+import { SymbolCache } from './symbol-cache.ts'
 
 export const pageBytes = 32 << 10
 /** Longer reads bypass the cache, because they would push out everything else. */
@@ -15,8 +16,9 @@ const pagesPerFileMax = 2 ** 24
 /** A decoded value may take this part of the cache, so that those of many blocks fit beside each other. */
 const decodedShareMax = 1 / 16
 
-/** The part of the budget that is for reading chunks. */
+/** The parts of the budget that are for reading chunks, and for symbols. */
 const buffersShare = 1 / 4
+const symbolsShare = 1 / 4
 
 interface Entry {
   readonly value: unknown
@@ -27,6 +29,7 @@ interface Entry {
 export class PageCache {
   /** For chunks, which are not cached. */
   readonly buffers: ReadBuffers
+  readonly symbols: SymbolCache
   readonly #budgetBytes: number
   /** Pages have numbers as keys, and decoded values strings. */
   readonly #entries = new Map<number | string, Entry>()
@@ -34,7 +37,8 @@ export class PageCache {
   #files = 0
   constructor(budgetBytes: number) {
     this.buffers = new ReadBuffers(budgetBytes * buffersShare)
-    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare), 4 * pageBytes)
+    this.symbols = new SymbolCache(Math.max(budgetBytes * symbolsShare, pageBytes))
+    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
   }
   get residentBytes(): number {
     return this.#bytes
@@ -103,7 +107,7 @@ export class PagedFile {
   readonly id: number
   readonly size: number
   readonly #disk: PagedFiles
-  readonly #cache: PageCache
+  readonly cache: PageCache
   readonly #decodedNames = new Set<string>()
   #file: ReturnType<PagedFiles['open']> | null = null
   constructor(disk: PagedFiles, cache: PageCache, path: string) {
@@ -111,7 +115,7 @@ export class PagedFile {
     this.size = disk.stat(path).sizeBytes
     this.id = cache.nextFile()
     this.#disk = disk
-    this.#cache = cache
+    this.cache = cache
     assert(this.size <= pagesPerFileMax * pageBytes, 'file is too large for the page cache')
   }
   /** Bytes from `offset` on, as a view that must not be changed and stays valid. Throws STORAGE_CORRUPT if the file is shorter. */
@@ -119,12 +123,12 @@ export class PagedFile {
     this.need(offset, length)
     const index = Math.floor(offset / pageBytes)
     const start = offset - index * pageBytes
-    if (start + length <= pageBytes) return this.#cache.page(this, index).subarray(start, start + length)
+    if (start + length <= pageBytes) return this.cache.page(this, index).subarray(start, start + length)
     if (length > directReadBytes) return this.readDirect(offset, length)
     const out = new Uint8Array(length)
     let done = 0
     for (let page = index, from = start; done < length; page++, from = 0) {
-      const part = this.#cache.page(this, page).subarray(from, from + length - done)
+      const part = this.cache.page(this, page).subarray(from, from + length - done)
       out.set(part, done)
       done += part.length
     }
@@ -151,7 +155,7 @@ export class PagedFile {
    */
   decoded<T>(name: string, sizeBytes: number, decode: () => T): T | null {
     this.#decodedNames.add(name)
-    return this.#cache.decoded(this, name, sizeBytes, decode)
+    return this.cache.decoded(this, name, sizeBytes, decode)
   }
   /** Opens the file, so that it can be read even after it is removed. */
   hold(): Pick<DiskFile, 'read'> {
@@ -163,7 +167,7 @@ export class PagedFile {
     }
   }
   close(): void {
-    this.#cache.drop(this, this.#decodedNames)
+    this.cache.drop(this, this.#decodedNames)
     this.#decodedNames.clear()
     this.#file?.close()
     this.#file = null

@@ -1,4 +1,4 @@
-// Merges several blocks into one, series by series. Memory is bounded by one series and the label strings of the new block.
+// Merges several blocks into one, series by series. Memory holds one series, and a few numbers for each series and symbol.
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'

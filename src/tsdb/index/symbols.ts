@@ -6,8 +6,6 @@ import type { PagedFile } from '../block/pages.ts'
 import { SectionStream } from '../block/section-stream.ts'
 
 const stride = 32
-/** Number of strings that are kept. When there are more, all are forgotten. */
-const rememberedMax = 1 << 16
 /** Number of bytes that are read at once to find a symbol behind a known position. */
 const lookAheadBytes = 2048
 
@@ -47,8 +45,7 @@ export class Symbols {
     const known = this.#remembered.get(reference)
     if (known !== undefined) return known
     const text = this.#read(reference)
-    if (this.#remembered.size >= rememberedMax) this.#remembered.clear()
-    this.#remembered.set(reference, text)
+    this.#file.cache.symbols.add(this.#remembered, reference, text)
     return text
   }
 

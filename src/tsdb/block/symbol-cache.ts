@@ -1,0 +1,26 @@
+// Recently used symbols of all open indexes, within one limit in bytes. Each index has its own Map, so that a hit costs one lookup of a
+// small integer. When the limit is reached, all are emptied: the frequent symbols are few, and are soon back.
+
+/** Memory of a cached symbol, in addition to its text. */
+const entryBytes = 64
+
+export class SymbolCache {
+  readonly #budgetBytes: number
+  readonly #maps = new Set<Map<number, string>>()
+  #bytes = 0
+
+  constructor(budgetBytes: number) {
+    this.#budgetBytes = budgetBytes
+  }
+
+  add(map: Map<number, string>, reference: number, text: string): void {
+    if (this.#bytes >= this.#budgetBytes) {
+      for (const other of this.#maps) other.clear()
+      this.#maps.clear()
+      this.#bytes = 0
+    }
+    if (map.size === 0) this.#maps.add(map)
+    map.set(reference, text)
+    this.#bytes += entryBytes + text.length
+  }
+}

@@ -1,0 +1,48 @@
+// Indexes with more symbols than their writer and their readers may keep in memory.
+import { expect, it } from 'vitest'
+import { seededRng } from '../../../src/base/rng.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
+import { compareLabels } from '../../../src/model/labels.ts'
+import { PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
+import { SymbolCache } from '../../../src/tsdb/block/symbol-cache.ts'
+import { IndexReader, SeriesEntry } from '../../../src/tsdb/index/reader.ts'
+import { IndexWriter } from '../../../src/tsdb/index/writer.ts'
+import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+
+const rng = seededRng(1)
+const prefixes = ['a', 'pod', '\ufeff', '\uffee', '😀', 'é'.repeat(90)]
+const text = (range) => `${prefixes[rng.below(prefixes.length)]}${rng.below(range)}`
+const series = Array.from({ length: 3000 }, (_, i) => ['a', text(3), 'id', `${text(1e6)}-${i}`, 'pod', text(500)]).sort(compareLabels)
+
+function written(memoryBytes) {
+  const disk = new MemoryDisk()
+  disk.makeDirectory('/block')
+  const writer = new IndexWriter(disk, '/block/index', memoryBytes)
+  for (const [ref, labels] of series.entries()) writer.add(labels, [{ minTime: 0, maxTime: 1, ref }])
+  const hasSpilled = disk.exists('/block/index.spill')
+  finishSteps(writer.finish())
+  expect(disk.list('/block')).toEqual(['index'])
+  return { disk, hasSpilled, bytes: Buffer.from(disk.read('/block/index')) }
+}
+
+it.each([1000, 60_000])('writes the same index with %i bytes of memory as with enough', (memoryBytes) => {
+  const [small, large] = [written(memoryBytes), written(Infinity)]
+  expect([small.hasSpilled, large.hasSpilled, small.bytes.equals(large.bytes)]).toEqual([true, false, true])
+
+  const index = new IndexReader(new PagedFile(small.disk, new PageCache(0), '/block/index'))
+  const symbols = [...new Set(['', ...series.flat()])].map((symbol) => Buffer.from(symbol))
+  expect([...index.symbols.all()]).toEqual(symbols.sort((a, b) => a.compare(b)).map(String))
+  const entry = new SeriesEntry()
+  const labelsOf = (ref) => (index.series(ref, entry), index.labels(entry))
+  expect(series.flatMap((labels) => Array.from(index.postingsOf('id', labels[3]), labelsOf))).toEqual(series)
+})
+
+it('keeps the symbols of all indexes while they fit, and within one limit when they do not', () => {
+  const cache = new SymbolCache(10_000)
+  const maps = Array.from({ length: 10 }, () => new Map())
+  const counts = Array.from({ length: 1000 }, (_, i) => {
+    cache.add(maps[i % 10], i, 'x'.repeat(36))
+    return maps.reduce((sum, map) => sum + map.size, 0)
+  })
+  expect([counts[99], Math.max(...counts)]).toEqual([100, 100])
+})
