@@ -23,7 +23,11 @@ function usedBytes(path: string): number {
   }
 }
 
-export async function startCompared({ name, command: [file, ...args] }: (typeof comparedServers)[number], config: object) {
+export async function startCompared(
+  { name, command: [file, ...args] }: (typeof comparedServers)[number],
+  config: object,
+  { flags: more = [], env = {} } = {},
+) {
   const { path, remove } = temporaryDirectory()
   const [configFile, data, address] = [join(path, 'prometheus.yml'), join(path, 'data'), `127.0.0.1:${await freePort()}`]
   writeFileSync(configFile, JSON.stringify(config))
@@ -31,7 +35,7 @@ export async function startCompared({ name, command: [file, ...args] }: (typeof 
   const flags = isVictoria
     ? [`-promscrape.config=${configFile}`, `-storageDataPath=${data}`, `-httpListenAddr=${address}`, '-search.latencyOffset=0s']
     : [`--config.file=${configFile}`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`, '--web.enable-remote-write-receiver'] // prettier-ignore
-  const child = new Process(file, [...args, ...flags])
+  const child = new Process(file, [...args, ...flags, ...more], env)
   // Not `fetch`, which would take more CPU time from the server
   const agent = new Agent({ keepAlive: true })
   const send = async (route: string, body?: Uint8Array, headers = {}) => {
@@ -42,6 +46,9 @@ export async function startCompared({ name, command: [file, ...args] }: (typeof 
   await until(`${name} is ready`, async () => (await send(isVictoria ? '/health' : '/-/ready')).status === 200, 60_000)
   return {
     pid: child.pid,
+    data,
+    configFile,
+    log: () => child.log,
     send,
     async write(body: Uint8Array): Promise<void> {
       const response = await send('/api/v1/write', body, { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' })
