@@ -1,9 +1,17 @@
 // HTTP/2 of the real client: connections that many requests share, and what becomes of them when the path goes dead.
-import { createSecureServer, type Http2SecureServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2'
+import { once } from 'node:events'
+import {
+  createSecureServer,
+  type ClientHttp2Session,
+  type Http2SecureServer,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { defaultHttpClientOptions, type TlsOptions } from '../../../src/model/http-options.ts'
+import { BodyBuffer } from '../../../src/ports/body-buffer.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
@@ -53,6 +61,7 @@ beforeEach(async () => {
 })
 afterEach(async () => {
   vi.useRealTimers()
+  vi.restoreAllMocks()
   for (const socket of sockets) socket.destroy()
   for (const session of sessions) session.destroy()
   await client.close()
@@ -154,4 +163,50 @@ it('a minute of silence is looked into', async () => {
   await vi.advanceTimersByTimeAsync(30_000)
   await untilDelivered()
   expect(sockets.size).toBe(0)
+})
+
+it('a large upload does not fail other requests on its connection', async () => {
+  await get()
+  const uploading = Promise.withResolvers<void>()
+  streams = (stream, path) => (path === '/upload' ? uploading.resolve() : (stream.respond({ ':status': 200 }), stream.end('ok')))
+  const cancel = new AbortController()
+  const upload = get({ method: 'PUT', url: `${url}upload`, body: new Uint8Array(16 << 20), signal: cancel.signal })
+  await uploading.promise
+  expect(text(await get())).toBe('ok')
+  cancel.abort()
+  await expect(upload).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
+})
+
+it.each(['has its response', 'is cancelled'])('a stalled upload frees its stream when the request %s', async (how) => {
+  const cancel = new AbortController()
+  let closed: Promise<unknown> | undefined
+  streams = (stream) => {
+    closed = once(stream.pause(), 'close').then(() => stream.rstCode)
+    if (how === 'is cancelled') cancel.abort()
+    else stream.respond({ ':status': 413 }, { endStream: true })
+  }
+  await Promise.allSettled([get({ method: 'PUT', body: new Uint8Array(1 << 20), signal: cancel.signal })])
+  expect(await closed).toBe(8)
+})
+
+it('a connection that runs out of stream ids is replaced', async () => {
+  const connecting = vi.spyOn(process.getBuiltinModule('node:http2'), 'connect')
+  await get()
+  const session = connecting.mock.results[0]!.value as ClientHttp2Session & { setNextStreamID(id: number): void }
+  session.setNextStreamID(2 ** 31 - 3)
+  for (let i = 0; i < 4; i++) expect(text(await get())).toBe('ok')
+  expect(sessions).toHaveLength(2)
+})
+
+it('a failed allocation for the body fails only its request', async () => {
+  const into = new BodyBuffer()
+  into.reserve = () => void new Uint8Array(2 ** 53)
+  await expect(get({ into })).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+  expect(text(await get())).toBe('ok')
+})
+
+it('every call of close waits for running requests', async () => {
+  const running = get()
+  await Promise.all([client.close(), client.close()])
+  expect(text(await running)).toBe('ok')
 })

@@ -8,7 +8,7 @@
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
-import { contentLength, headerText } from './response-parser.ts'
+import { contentLength, headerText, noHeaders } from './response-parser.ts'
 import type { Way } from './connect.ts'
 import { tooLarge } from './errors.ts'
 import { ExchangeError, isGone, packedMemory, type Exchange } from './exchange.ts'
@@ -20,6 +20,15 @@ const pingMsMax = 15_000
 const idleMsMax = 300_000
 /** Number of bytes that the other side may send before they are processed. Larger than most bodies. */
 const windowBytes = 4 << 20
+/**
+ * Node counts unsent request bodies as memory of the session, and resets streams while that exceeds 10 MB. Callers limit their bodies, and
+ * the window and the header limit bound what is received.
+ */
+const sessionMegabytesMax = 1 << 16
+/** Stream ids are never reused. At a thousand requests a second, they last for 12 days. */
+const lastStreamId = 2 ** 31 - 1
+/** Error codes of RST_STREAM. `refused`: the server has not processed the request. */
+const resetCodes = { refused: 7, cancel: 8 } as const
 /** Headers of HTTP/1.1 that concern the connection. */
 const ofConnection: ReadonlySet<string> = new Set([
   'connection',
@@ -51,7 +60,7 @@ export class SharedConnection {
   #heardMs = performance.now()
   #idleSinceMs = performance.now()
   #pinged: NodeJS.Timeout | null = null
-  /** Whether the other side accepts no more requests on this connection. */
+  /** Whether the connection takes no new requests. */
   #leaving = false
   #ended = false
 
@@ -62,13 +71,16 @@ export class SharedConnection {
     const http2 = process.getBuiltinModule('node:http2')
     const options = {
       createConnection: () => socket,
+      maxSessionMemory: sessionMegabytesMax,
       maxHeaderListPairs: 10_000,
       strictSingleValueFields: false, // configured headers are sent unchanged
       settings: { enablePush: false, initialWindowSize: windowBytes, maxHeaderListSize: 10 << 20 },
     }
     const session = http2.connect('https://connected', options)
     this.#session = session
-    session.on('connect', () => session.setLocalWindowSize(windowBytes))
+    session.on('connect', () => {
+      if (!session.destroyed) session.setLocalWindowSize(windowBytes)
+    })
     session.on('goaway', () => (this.#leaving = true))
     session.on('error', (error: Error) => this.#end(error))
     session.on('close', () => this.#end(new Error('EOF')))
@@ -96,6 +108,7 @@ export class SharedConnection {
       this.#session.ref()
       this.#pool.note(this, 'busy')
     }
+    if (stream.id === lastStreamId) this.#leaving = true
     const startedMs = performance.now()
     const streaming = new Streaming(exchange, stream, (outcome) => {
       this.#streams.delete(streaming)
@@ -164,10 +177,12 @@ class Streaming {
   readonly #stream: ClientHttp2Stream
   readonly #over: (outcome: Outcome) => void
   #status = 0
-  #headers: Record<string, string> = {}
+  readonly #headers = noHeaders()
   #body: BodyBuffer
   #packed: BodyBuffer | undefined
   #settled = false
+  /** Whether the server has sent END_STREAM. */
+  #complete = false
 
   constructor(exchange: Exchange, stream: ClientHttp2Stream, over: (outcome: Outcome) => void) {
     this.#exchange = exchange
@@ -175,25 +190,25 @@ class Streaming {
     this.#over = over
     this.#body = exchange.into ?? new BodyBuffer()
     exchange.carrier = this
-    stream.on('response', (headers, _, raw?: unknown) => this.#respond(headers, raw))
-    stream.on('data', (bytes: Buffer) => this.#take(bytes))
+    onEndStream(stream, () => (this.#complete = true))
+    stream.on('response', (headers, _, raw?: unknown) => this.#guarded(() => this.#respond(headers, raw)))
+    stream.on('data', (bytes: Buffer) => this.#guarded(() => this.#take(bytes)))
     stream.on('trailers', (headers) => this.#trail(headers))
     stream.on('end', () => this.#finish())
     stream.on('error', (error) => this.fail(error))
-    stream.on('close', () => this.fail(new Error('EOF')))
+    stream.on('close', () => this.fail(new Error(this.#status === 0 ? 'EOF' : 'unexpected EOF')))
   }
 
   fail(why: Error): void {
     if (this.#settled) return
     const { deadline, reject, repeatable } = this.#exchange
     const started = this.#status !== 0
-    // Code 7: the server has not processed the request
-    const refused = this.#stream.rstCode === 7 || (repeatable && isGone(why))
+    const refused = this.#stream.rstCode === resetCodes.refused || (repeatable && isGone(why))
     const again = refused && !started && deadline.over === null && !this.#exchange.repeated
     this.#settle()
     this.#packed?.free()
     this.#body.clear()
-    this.#stream.close(8) // code 8: cancelled
+    this.#stream.close(resetCodes.cancel)
     if (again) {
       this.#exchange.repeated = true
       return this.#over('refused')
@@ -201,6 +216,16 @@ class Streaming {
     deadline.onOver = null
     this.#over(deadline.over === why ? 'late' : 'failed')
     reject(deadline.over === why && !started ? why : new ExchangeError(why, this.#status))
+  }
+
+  /** Handles an event of a running request. An exception fails the request, because in a listener it would end the process. */
+  #guarded(handle: () => void): void {
+    if (this.#settled) return
+    try {
+      handle()
+    } catch (thrown) {
+      this.fail(thrown as Error)
+    }
   }
 
   #respond(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
@@ -225,7 +250,6 @@ class Streaming {
   }
 
   #take(bytes: Buffer): void {
-    if (this.#settled) return
     const { bytesMax } = this.#exchange
     if (this.#body.length + bytes.length > bytesMax) return this.fail(tooLarge(bytesMax))
     this.#body.append(bytes, 0, bytes.length)
@@ -234,9 +258,15 @@ class Streaming {
 
   #finish(): void {
     if (this.#settled || this.#status === 0) return
-    if (this.#stream.rstCode !== 0) return // an error event follows
+    if (!this.#complete) {
+      // With another code, an error or close event follows
+      if (this.#stream.rstCode === 0) this.fail(new Error('unexpected EOF'))
+      return
+    }
     const { deadline, resolve } = this.#exchange
     this.#settle()
+    // A server that responds early may never read the rest of the request, which would occupy the stream forever
+    if (this.#stream.writableLength > 0) this.#stream.close(resetCodes.cancel)
     deadline.onOver = null
     this.#over('done')
     const response = { status: this.#status, headers: this.#headers, body: this.#body.view() }
@@ -246,6 +276,18 @@ class Streaming {
   #settle(): void {
     this.#settled = true
     this.#exchange.carrier = null
+  }
+}
+
+/**
+ * Calls `listener` when a frame with END_STREAM arrives. Node has no event for this: it emits `end` for RST_STREAM(NO_ERROR) too, which may
+ * cut a body anywhere. Only END_STREAM ends the readable side before the stream is closed.
+ */
+function onEndStream(stream: ClientHttp2Stream, listener: () => void): void {
+  const push = stream.push.bind(stream)
+  stream.push = (chunk: unknown) => {
+    if (chunk === null && !stream.closed) listener()
+    return push(chunk)
   }
 }
 

@@ -27,7 +27,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   readonly #shared = new Map<string, SharedConnection[]>()
   readonly #busy = new Set<Connection | SharedConnection>()
   #sweeper: NodeJS.Timeout | null = null
-  #closed: (() => void) | null = null
+  #closed: PromiseWithResolvers<void> | null = null
 
   constructor(dial: Dial, limits = noLimits) {
     this.dial = dial
@@ -55,17 +55,16 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
       into?.clear()
       const exchange: Exchange = { way, request, bytesMax, into, deadline, repeatable, resolve, reject, carrier: null, repeated: false }
       deadline.onOver = (why) => exchange.carrier?.fail(why)
-      this.#start(exchange, this.#takeIdle(way))
+      this.#start(exchange, true)
     })
   }
 
   /** Closes idle connections at once, and the others after their answers. */
   close(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#closed = resolve
-      this.retire(() => true)
-      if (this.#busy.size === 0) resolve()
-    })
+    this.#closed ??= Promise.withResolvers()
+    this.retire(() => true)
+    this.#finish()
+    return this.#closed.promise
   }
 
   /** Stops using connections of these ways. Running requests are finished on them. */
@@ -103,7 +102,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   again(exchange: Exchange): void {
-    this.#start(exchange, null)
+    this.#start(exchange, false)
   }
 
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void {
@@ -133,13 +132,13 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   #finish(): void {
-    if (this.#closed !== null && this.#busy.size === 0) this.#closed()
+    if (this.#busy.size === 0) this.#closed?.resolve()
   }
 
-  #start(exchange: Exchange, idle: Connection | null): void {
+  #start(exchange: Exchange, mayUseIdle: boolean): void {
     const shared = exchange.way.layers?.http2 === true ? this.#sharedFor(exchange.way) : null
     if (shared !== null) return shared.start(exchange)
-    const connection = idle ?? new Connection(this, exchange)
+    const connection = (mayUseIdle ? this.#takeIdle(exchange.way) : null) ?? new Connection(this, exchange)
     this.#busy.add(connection)
     connection.start(exchange)
   }

@@ -299,7 +299,7 @@ function readHeader(line: string): Header {
 }
 
 /** An object without a prototype, because a server may send a header named `constructor`. */
-function noHeaders(): Record<string, string> {
+export function noHeaders(): Record<string, string> {
   return Object.create(null) as Record<string, string>
 }
 
@@ -329,7 +329,7 @@ export function contentLength(given: readonly string[]): number {
   if (first === undefined) return -1
   if (others.some((other) => other !== first))
     throw broken(`http: message cannot contain multiple Content-Length headers; got ${JSON.stringify(given)}`)
-  if (!/^\d{1,19}$/.test(first)) throw broken(`bad Content-Length ${JSON.stringify(first)}`)
+  if (!/^0*\d{1,19}$/.test(first)) throw broken(`bad Content-Length ${JSON.stringify(first)}`)
   return Number(first)
 }
 
