@@ -13,6 +13,7 @@ it.each([
 ])('unpacks %s, and survives a bomb', async (encoding, pack) => {
   const bodies: Readonly<Record<string, Uint8Array>> = {
     '/good': pack('good '.repeat(1000)),
+    '/frames': Buffer.concat([pack('a'.repeat(200_000)), pack(''), pack('b'.repeat(65_536)), pack('c')]),
     '/broken': Buffer.from('no such format'),
     '/bomb': pack(Buffer.alloc(64 << 20)),
   }
@@ -34,6 +35,7 @@ it.each([
   }
   try {
     expect(await get('/good')).toBe('good '.repeat(1000))
+    expect(await get('/frames')).toBe(`${'a'.repeat(200_000)}${'b'.repeat(65_536)}c`)
     await expect(get('/broken')).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining(`${encoding}: `) as string })
     await expect(get('/bomb')).rejects.toMatchObject({ code: 'TOO_LARGE' })
     // Decompression ends when the buffer accepts no more, and when the request is over

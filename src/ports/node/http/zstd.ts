@@ -26,14 +26,18 @@ export async function decompressZstd(
   into: BodyBuffer = new BodyBuffer(),
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
-  if (body.length === 0) return into.view()
-  const pieces = createZstdDecompress({ chunkSize: pieceBytes, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } }).end(body)
   try {
-    for await (const piece of pieces as AsyncIterable<Buffer>) {
+    // A body may have several frames, and Node's decompressor stops after one
+    for (let at = 0; at < body.length;) {
       if (deadline.over !== null) throw deadline.over
-      if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)
-      into.append(piece, 0, piece.length)
-      if (!into.accepts(into.length)) throw tooLarge(bytesMax)
+      const frame = createZstdDecompress({ chunkSize: pieceBytes, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } })
+      for await (const piece of frame.end(body.subarray(at)) as AsyncIterable<Buffer>) {
+        if (deadline.over !== null) throw deadline.over
+        if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)
+        into.append(piece, 0, piece.length)
+        if (!into.accepts(into.length)) throw tooLarge(bytesMax)
+      }
+      at += frame.bytesWritten
     }
     return into.view()
   } catch (thrown) {
