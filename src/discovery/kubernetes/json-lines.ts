@@ -27,7 +27,8 @@ export class LineReader {
     if (from === bytes.length) return
     this.#bytes += bytes.length - from
     if (this.#bytes > lineBytesMax) throw new PromhiveError('TOO_LARGE', `an object of more than ${lineBytesMax} bytes`)
-    this.#pieces.push(bytes.slice(from))
+    // `slice` would not copy the bytes of a Buffer
+    this.#pieces.push(new Uint8Array(bytes.subarray(from)))
   }
 
   /** The bytes after the last line feed, as text. */
