@@ -244,7 +244,9 @@ async function datagrams(at: Address, receive: (packet: Uint8Array, from: Addres
   return {
     address: { host: address, port },
     send(packet, to) {
-      if (open) socket.send(packet, to.port, isV6 && net.isIPv4(to.host) ? `::ffff:${to.host}` : to.host, () => {})
+      // Peers announce their ports, and Node throws for an invalid one
+      if (!open || !(to.port > 0 && to.port < 65_536)) return
+      socket.send(packet, to.port, isV6 && net.isIPv4(to.host) ? `::ffff:${to.host}` : to.host, () => {})
     },
     close: () =>
       new Promise((resolve) => {

@@ -49,7 +49,13 @@ export function dial(to: Endpoint, lookup: HostLookup, onread: net.OnReadOpts | 
 }
 
 function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => void {
-  const socket = connect()
+  let socket: net.Socket
+  try {
+    socket = connect()
+  } catch (thrown) {
+    // Node throws for an invalid port, and emits all other errors
+    socket = new net.Socket().destroy(thrown as Error)
+  }
   socket.on('error', ignore) // prevents unhandled errors before and after others listen
   const timer = setTimeout(() => fail(new Error('dial tcp: i/o timeout')), Math.max(1, dueMs - performance.now()))
   const settle = (): void => {
@@ -127,5 +133,10 @@ function prefersVersion6(addresses: readonly string[]): boolean {
   if (found.includes('::1')) return true
   const isGlobal = (address: string): boolean => /^[23]/.test(address)
   if (!found.some(isGlobal)) return false
-  return Object.values(networkInterfaces()).some((all) => all?.some(({ address, internal }) => !internal && isGlobal(address)) === true)
+  try {
+    return Object.values(networkInterfaces()).some((all) => all?.some(({ address, internal }) => !internal && isGlobal(address)) === true)
+  } catch {
+    // Listing the interfaces needs a free file descriptor and a netlink socket, which a sandbox may forbid
+    return false
+  }
 }
