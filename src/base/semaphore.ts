@@ -30,11 +30,15 @@ export class Semaphore {
         resolve()
       }
       const leave = (): void => {
-        this.#waiting.splice(this.#waiting.indexOf(go), 1)
+        const at = this.#waiting.indexOf(go)
+        // An earlier listener of the same signal has released a permit to this task
+        if (at < 0) return
+        this.#waiting.splice(at, 1)
         reject(new PromhiveError('QUERY_CANCELED', 'canceled while waiting for a place'))
       }
       this.#waiting.push(go)
-      signal?.addEventListener('abort', leave, { once: true })
+      if (signal?.aborted === true) leave()
+      else signal?.addEventListener('abort', leave, { once: true })
     })
   }
 
