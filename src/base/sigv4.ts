@@ -32,12 +32,15 @@ export function signRequest(
     .map(([name, value]) => [name.toLowerCase(), value.trim().replace(/ +/g, ' ')] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1))
   const names = signed.map(([name]) => name).join(';')
-  const query = Array.from(url.searchParams, ([name, value]) => `${escaped(name)}=${escaped(value)}`).sort((a, b) => (a < b ? -1 : 1))
-  // The escaped path is escaped once more, except for S3
-  const inPath = scope.service === 's3' ? escaped : (part: string): string => escaped(escaped(part))
+  // Sorted before names and values are joined, so that `Id.1` precedes `Id.10`
+  const query = Array.from(url.searchParams, ([name, value]) => ({ name: escaped(name), value: escaped(value) }))
+    .sort((a, b) => ((a.name === b.name ? a.value < b.value : a.name < b.name) ? -1 : 1))
+    .map(({ name, value }) => `${name}=${value}`)
+  // The path as it is sent is escaped once more, except for S3
+  const inPath = scope.service === 's3' ? (part: string): string => escaped(decodeURIComponent(part)) : escaped
   const canonical = [
     request.method,
-    url.pathname.split('/').map((part) => inPath(decodeURIComponent(part))).join('/'),
+    url.pathname.split('/').map(inPath).join('/'),
     query.join('&'),
     ...signed.map(([name, value]) => `${name}:${value}`),
     '',
