@@ -1,3 +1,5 @@
+import { directoryOf } from '../base/file-path.ts'
+
 /**
  * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage
  * workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
@@ -87,5 +89,5 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
   file.syncNow()
   file.close()
   disk.rename(temporary, path)
-  disk.syncDirectory(path.slice(0, path.lastIndexOf('/')) || '/')
+  disk.syncDirectory(directoryOf(path))
 }
